@@ -54,6 +54,7 @@ def test_the_first_example_can_run_twice(acme, web, page, books):
     assert (summary.charges, summary.refunds) == books
 
 
+@pytest.mark.sample("pm_card_chargeDeclined-False-declined")
 @pytest.mark.parametrize(
     ("token", "authenticates", "message"),
     [
@@ -132,6 +133,7 @@ class TestTheSyncExample:
         assert sync(client) == []
         assert self.product(client).stock == 10
 
+    @pytest.mark.extended
     def test_does_not_bring_back_a_unit_that_sold_during_the_count(self, acme):
         stock_shop(acme, ships=False)
         client = connect(acme)

@@ -177,6 +177,7 @@ class Trial:
                 )
 
 
+@pytest.mark.extended
 def test_moves_each_amount_once(python, stripe, database, tmp_path):
     shop = open_shop("acme", handlers=HANDLERS)
     timeouts = {"SARVEX_PROVIDER_TIMEOUT": "6", "SARVEX_DUPLICATE_WAIT": "1"}

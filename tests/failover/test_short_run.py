@@ -14,7 +14,7 @@ from sarvex.dev.server_paths import server_paths
 from sarvex.dev.servers import CHECKOUT
 from tests.support.database.databases import own_database
 
-pytestmark = pytest.mark.system
+pytestmark = pytest.mark.extended
 
 # Commands for psql, and a setting that is newer than PostgreSQL 15.
 NOT_PORTABLE = re.compile(r"^(\\(un)?restrict |SET transaction_timeout).*$", re.MULTILINE)

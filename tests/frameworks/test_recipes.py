@@ -25,6 +25,7 @@ def assert_paid_once(acme, stripe, proxy):
     return check
 
 
+@pytest.mark.sample("openai")
 def test_waits_for_a_slow_payment(program, acme, stripe, assert_paid_once):
     stripe.fault("delay", ms=6000, account=acme.account, method="POST", path="/v1/payment_intents")
 
@@ -35,6 +36,7 @@ def test_waits_for_a_slow_payment(program, acme, stripe, assert_paid_once):
     assert "Retrying" not in run.stderr
 
 
+@pytest.mark.sample("pydantic")
 def test_shows_the_model_every_decline(program, model, assert_paid_once):
     """Ten declines also take more turns than some frameworks allow by default."""
     assert_paid_once(program.run(*DECLINED * 5, VISA))
@@ -43,6 +45,7 @@ def test_shows_the_model_every_decline(program, model, assert_paid_once):
     assert codes == ["generic_decline", "expired_card"] * 5
 
 
+@pytest.mark.sample("langchain")
 def test_retries_a_dropped_connection(program, proxy, assert_paid_once):
     proxy.faults["create_checkout"] = [error_page(502)]
     proxy.faults["complete_checkout"] = [drop]

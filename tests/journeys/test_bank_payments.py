@@ -44,6 +44,7 @@ def go_back(buyer, method):
     buyer.see("Pay another way?")
 
 
+@pytest.mark.sample("ideal", "blik")
 @each_method
 def test_paid(buyer, method):
     shop, _ = go_to_bank(buyer, method)
@@ -55,7 +56,7 @@ def test_paid(buyer, method):
     assert charges(shop) == [3000]
 
 
-@pytest.mark.sample("ideal", "blik")
+@pytest.mark.sample("ideal")
 @each_method
 def test_refused_and_then_paid_by_card(buyer, method):
     shop, _ = go_to_bank(buyer, method)
@@ -68,7 +69,7 @@ def test_refused_and_then_paid_by_card(buyer, method):
     assert charges(shop) == [3000]
 
 
-@pytest.mark.sample("bancontact")
+@pytest.mark.extended
 @each_method
 def test_abandoned(buyer, stripe, method):
     shop, cart = go_to_bank(buyer, method)
@@ -116,6 +117,7 @@ def test_the_buyer_goes_back_and_pays_by_card_while_the_banks_page_is_open(buyer
     assert charges(shop) == [3000]
 
 
+@pytest.mark.extended
 def test_the_choice_says_that_banks_are_offered_and_the_page_stays_short(buyer):
     open_page(buyer, "ideal", "paypal")
 

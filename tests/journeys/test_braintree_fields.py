@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from orders.api.buyer.account.sessions import cookie_name, cookie_value
 from tests.journeys.test_paying import CHALLENGED, GOOD, charges, new_shop, pay
 from tests.journeys.test_paying import buyer as buyer
@@ -12,6 +14,7 @@ from tests.support.shops.shop import open_shop
 from tests.support.shops.stores import create_cart
 
 
+@pytest.mark.extended
 def test_a_failed_challenge_then_an_account_with_only_a_postal_code_check(buyer):
     shop = new_shop(buyer.url, "braintree")
     buyer.page.goto(create_cart(shop, shipping_address=ADDRESS).json()["buyer_url"])

@@ -57,6 +57,7 @@ class TestBillingAddress:
             "locality": "Boston", "region": "MA", "postalCode": "02134", "countryCodeAlpha2": "US",
         }  # fmt: skip
 
+    @pytest.mark.extended
     def test_a_gift_to_dubai_is_billed_to_canada(self, buyer):
         open_page(buyer, "braintree", DUBAI)
         buyer.page.get_by_role("textbox", name="Name on card").fill("Ada Buyer")
@@ -80,6 +81,7 @@ class TestBillingAddress:
             "countryCodeAlpha2": "CA",
         }  # fmt: skip
 
+    @pytest.mark.extended
     def test_adyen_gets_dubai_without_a_postal_code(self, buyer):
         shop = open_page(buyer, "adyen", DUBAI)
 
@@ -93,6 +95,7 @@ class TestBillingAddress:
         }  # fmt: skip
         assert body["deliveryAddress"].items() >= body["billingAddress"].items()
 
+    @pytest.mark.extended
     def test_is_entered_if_nothing_is_delivered(self, buyer):
         shop = new_shop(buyer.url, "adyen")
         buyer.go(Tab(shop, shop.checkout()).link)
@@ -111,6 +114,7 @@ class TestBillingAddress:
 
 
 class TestWaiting:
+    @pytest.mark.extended
     def test_a_blocked_cardinal_script_is_reported_and_a_reload_pays(self, buyer):
         buyer.page.route("**/songbird*", lambda route: route.fulfill(status=403), times=1)
         shop = open_page(buyer, "braintree")
@@ -128,6 +132,7 @@ class TestWaiting:
         buyer.see("Order confirmed")
         assert charges(shop) == [3000]
 
+    @pytest.mark.sample("stripe-**/confirmation_tokens")
     @pytest.mark.parametrize(
         ("handler", "url"), [("stripe", "**/confirmation_tokens"), ("braintree", "**/tokenize")]
     )

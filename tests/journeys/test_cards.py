@@ -82,6 +82,7 @@ def test_a_buyer_picks_a_size_and_follows_the_order(acme, visitor, open_chat):
     order.show("card-order")
 
 
+@pytest.mark.extended
 def test_the_title_follows_the_chosen_size(acme, phone, open_chat):
     add_tees(acme)
     chat = open_chat(phone)
@@ -117,6 +118,7 @@ def test_a_card_offers_no_checkout_that_cannot_be_paid(acme, phone, open_chat, s
     assert carts(acme)[0] == {"TOTE": 1}
 
 
+@pytest.mark.extended
 def test_an_order_shows_its_address_and_pending_requests(acme, phone, open_chat):
     chat = open_chat(phone, token=acme.keys["agent"], locale="de-DE")
     cart = chat.card("create_checkout", line_items=items(TOTE=2, MUG=1), **DELIVERY)
@@ -150,6 +152,7 @@ def test_an_order_shows_its_address_and_pending_requests(acme, phone, open_chat)
     assert "Gesamt 66,00 €" in card.text
 
 
+@pytest.mark.extended
 def test_a_pickup_shows_its_place_instead_of_the_address(acme, phone, open_chat):
     address = {"line1": "Markt 3", "country": "DE"}
     pickup = {"name": "Shop", "address": address, "amount": 0, "pickup": True}
@@ -201,6 +204,7 @@ def test_a_guest_keeps_one_cart_across_retries_and_cards(acme, phone, open_chat)
     shirt.examine()
 
 
+@pytest.mark.extended
 def test_chats_in_two_tabs_have_separate_carts(acme, phone, open_chat):
     other_tab = replace(phone, page=phone.page.context.new_page())
     mug = open_chat(phone).card("find_products", sku="MUG")
@@ -212,6 +216,7 @@ def test_chats_in_two_tabs_have_separate_carts(acme, phone, open_chat):
     assert carts(acme) == [{"MUG": 1}, {"TOTE": 1}]
 
 
+@pytest.mark.extended
 def test_a_refused_payment_leads_to_the_checkout(acme, phone, open_chat):
     add_public_keys(acme)
     chat = open_chat(phone, token=acme.keys["agent"], locale="de-DE")

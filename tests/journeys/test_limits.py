@@ -41,6 +41,7 @@ class TestViewer:
         assert stripe.summary(acme.account).refunds == 0
 
 
+@pytest.mark.extended
 class TestAnotherMerchant:
     def test_pages_return_404(self, acme: Shop, rival: Shop, manager: Visitor) -> None:
         rival_order = buy(rival)

@@ -58,6 +58,7 @@ class TestKeyboardShortcuts:
 
         manager.page.wait_for_url("**/ship*")
 
+    @pytest.mark.extended
     def test_focus_the_search_and_can_be_disabled_in_the_help(
         self, busy_shop: Shop, manager: Visitor
     ) -> None:

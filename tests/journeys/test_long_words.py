@@ -64,6 +64,7 @@ class TestBackOffice:
 
 
 class TestSearchBox:
+    @pytest.mark.extended
     def test_placeholder_is_legible_in_dark_mode(self, visitor: Visitor) -> None:
         """Compare the placeholder with muted text, because axe does not check placeholders."""
         visitor.act_as(staff_of("support"))

@@ -30,6 +30,7 @@ class TestSearch:
             response = manager.page.request.get(f"{manager.url}/orders/search", params={"q": text})
             assert response.url.endswith(f"/orders/{order.id}")
 
+    @pytest.mark.extended
     def test_filters_the_list(self, acme: Shop, order: SampleOrder, manager: Visitor) -> None:
         shipped = buy(acme)
         order_action(acme, shipped, "ship")
@@ -92,6 +93,7 @@ class TestRequestLookUp:
         viewer.page.wait_for_url(f"**/orders/{order.id}")
         viewer.see("35.00 USD paid")
 
+    @pytest.mark.extended
     def test_reports_no_results(self, acme: Shop, viewer: Visitor) -> None:
         viewer.go("/orders/what-happened?q=never-seen")
         viewer.see("No results for this key, ID or email.")

@@ -13,6 +13,7 @@ from tests.support.shops.shop import Shop
 from tests.support.shops.users import staff_of
 
 
+@pytest.mark.sample("desktop")
 @pytest.mark.parametrize("size", [DESKTOP, PHONE], ids=["desktop", "phone"])
 def test_finance_approves_a_refund_from_the_home_page(
     acme: Shop, visit: Visit, size: ViewportSize

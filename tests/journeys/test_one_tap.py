@@ -25,6 +25,7 @@ def open_link(buyer, assistant):
     page.get_by_role("link").click()
 
 
+@pytest.mark.sample("adyen")
 @pytest.mark.parametrize("handler", ["adyen", "braintree"])
 def test_one_tap_leads_through_3d_secure(buyer, handler):
     shop = stocked(open_shop("acme", handlers=(handler,)))

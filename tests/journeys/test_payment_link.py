@@ -15,6 +15,7 @@ def anna(acme):
     return member_of(acme, "manager")
 
 
+@pytest.mark.extended
 def test_picks_products_from_two_searches_without_javascript(acme, anna, visit):
     manager = visit(scripts=False)
     anna.enter(manager)

@@ -79,6 +79,7 @@ def card_number(buyer):
     return buyer.page.get_by_role("textbox", name="Card number").input_value()
 
 
+@pytest.mark.sample("stripe")
 @pytest.mark.parametrize("handler", ["stripe", "braintree", "adyen"])
 def test_a_code_an_address_a_delivery_and_a_failed_challenge_lose_nothing(buyer, handler):
     shop, page = roastery(buyer, handler), buyer.page
@@ -215,6 +216,7 @@ def test_another_method_and_a_new_price_keep_the_card(buyer):
     assert charges(shop) == [2480]
 
 
+@pytest.mark.extended
 def test_a_page_that_has_expired_still_takes_its_address_and_card(buyer):
     shop = roastery(buyer)
     cart = open_cart(shop, items(BEANS=1))
@@ -232,6 +234,7 @@ def test_a_page_that_has_expired_still_takes_its_address_and_card(buyer):
     assert charges(shop) == [1980]
 
 
+@pytest.mark.extended
 def test_a_returning_buyer_sees_the_whole_order_and_the_button_on_a_phone(visit, stripe):
     buyer = visit(size=PHONE, locale="fr-FR")
     shop = roastery(buyer)

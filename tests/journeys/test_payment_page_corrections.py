@@ -86,6 +86,7 @@ class TestCodeWithoutApply:
 
 
 class TestAnotherEmail:
+    @pytest.mark.sample("store")
     @pytest.mark.parametrize("priced_by", ["store", "merchant"])
     def test_asks_who_is_paying_before_the_payment(self, buyer, priced_by):
         shop = roastery(buyer)
@@ -117,6 +118,7 @@ class TestAnotherEmail:
         buyer.page.goto(buyer_url(cart, actor="merchant:default", base_url=buyer.url))
         enter_card(buyer, GOOD)
 
+    @pytest.mark.extended
     def test_still_asks_after_another_method_is_chosen(self, buyer):
         self.open_priced_by_merchant(buyer)
         buyer.fill("Email", "bob@example.com")
@@ -131,6 +133,7 @@ class TestAnotherEmail:
         buyer.see("Who is paying?")
         assert APPROVES not in buyer.text
 
+    @pytest.mark.extended
     def test_the_accounts_own_email_pays_at_once(self, buyer):
         self.open_priced_by_merchant(buyer)
         buyer.fill("Email", EMAIL.capitalize())
@@ -139,6 +142,7 @@ class TestAnotherEmail:
 
         buyer.see("Order confirmed")
 
+    @pytest.mark.extended
     def test_a_free_order_does_not_claim_to_approve_its_address(self, buyer):
         shop = roastery(buyer)
         add(shop, "discount-codes", code="ALL", percent_off="100")
@@ -154,6 +158,7 @@ class TestAnotherEmail:
         assert not read_book(assistant.connection.buyer_id).entries
         assert APPROVES not in shown
 
+    @pytest.mark.extended
     def test_asks_as_soon_as_the_buyer_leaves_the_field(self, buyer):
         shop = roastery(buyer)
         sign_in(buyer, Assistant.of(shop))
@@ -186,6 +191,7 @@ class TestRemovedDelivery:
         expect(highlighted(buyer)).to_contain_text("Courier")
         assert order_of(buyer, shop)["shipping_option"]["name"] == "Courier"
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("has_slow_namesake", [False, True])
     def test_is_explained_if_there_is_no_equal_one(self, buyer, has_slow_namesake):
         shop = roastery(buyer)
@@ -202,6 +208,7 @@ class TestRemovedDelivery:
         buyer.examine()
 
 
+@pytest.mark.extended
 class TestAtWooCommerce:
     @pytest.fixture
     def shop(self, acme, woo):
@@ -257,6 +264,7 @@ class TestPickup:
         buyer.fill("Email", EMAIL)
         return shop
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("street", ["", "Ring 1"])
     def test_takes_a_name_that_was_typed_for_a_parcel(self, buyer, street):
         shop = self.open_with_pickup(buyer)
@@ -272,6 +280,7 @@ class TestPickup:
         assert order["buyer"] == {"name": "Eva Roth", "email": EMAIL}
         assert not order.get("shipping_address")
 
+    @pytest.mark.extended
     def test_needs_a_name(self, buyer):
         shop = self.open_with_pickup(buyer)
         buyer.press(re.compile("^Workshop"))
@@ -335,6 +344,7 @@ class TestWrongName:
         buyer.see("Eva Roth")
         assert "Wrote" not in buyer.text
 
+    @pytest.mark.extended
     def test_is_corrected_with_a_first_address(self, buyer):
         shop = self.open_as(buyer, "Eva Wrote", None)
 
@@ -344,6 +354,7 @@ class TestWrongName:
 
         assert order_of(buyer, shop)["buyer"]["name"] == "Eva Roth"
 
+    @pytest.mark.extended
     def test_is_corrected_together_with_the_street(self, buyer):
         shop = self.open_as(buyer, "Eva Wrote", STORED | {"name": "Eva Wrote"})
         buyer.see("Change").click()
@@ -354,6 +365,7 @@ class TestWrongName:
 
         assert order_of(buyer, shop)["buyer"]["name"] == "Eva Roth"
 
+    @pytest.mark.sample("True")
     @pytest.mark.parametrize("has_address", [False, True])
     def test_a_gifts_recipient_never_becomes_the_buyer(self, buyer, has_address):
         address = STORED | {"name": "Tom Roth"} if has_address else None
@@ -370,6 +382,7 @@ class TestWrongName:
         order = order_of(buyer, shop)
         assert (order["buyer"]["name"], order["shipping_address"]) == ("Tom Roth", STORED)
 
+    @pytest.mark.extended
     def test_can_be_chosen_with_the_arrow_keys(self, buyer):
         shop = self.open_as(buyer, "Tom Roth", None)
         enter_address(buyer)
@@ -384,6 +397,7 @@ class TestWrongName:
         see_total(buyer, "19.80")
         assert order_of(buyer, shop)["buyer"]["name"] == "Tom Roth"
 
+    @pytest.mark.extended
     def test_has_its_own_field_once_the_order_is_a_gift(self, buyer):
         shop = self.open_as(buyer, "Eva Wrote", STORED | {"name": "Eva Wrote"})
         buyer.see("Change").click()
@@ -403,6 +417,7 @@ class TestWrongName:
         assert order["shipping_address"] == STORED | {"name": "Ida Lang", "line1": "Weg 9"}
 
 
+@pytest.mark.extended
 def test_another_country_drops_the_state(buyer):
     shop = roastery(buyer)
     add(shop, "shipping-options", name="Air", amount=2000, countries=["US", "IE"])
@@ -421,6 +436,7 @@ def test_another_country_drops_the_state(buyer):
 
 
 class TestChosenMethod:
+    @pytest.mark.extended
     @pytest.mark.parametrize("choice", ["Cancel", "Approve with a declined card"])
     def test_stays_after_paypal(self, buyer, choice):
         open_addressed(buyer, roastery(buyer, "stripe", "paypal"))
@@ -432,6 +448,7 @@ class TestChosenMethod:
 
         see_method(buyer, "PayPal")
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("ending", ["failed", "cancelled"])
     def test_stays_after_a_challenge_on_its_own_page(self, buyer, ending):
         shop = roastery(buyer, "stripe", "adyen")
@@ -467,6 +484,7 @@ class TestChosenMethod:
         see_method(buyer, "PayPal")
 
 
+@pytest.mark.extended
 def test_a_sold_out_link_says_how_to_reach_the_shop(buyer):
     shop = roastery(buyer)
     Merchant.objects.filter(id=shop.id).update(support_email="help@acme.example")
@@ -505,6 +523,7 @@ def test_cancelling_the_purchase_needs_a_confirmation(buyer):
     buyer.see("Checkout cancelled")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("checkout_locale", ["pl-PL", ""])
 def test_a_polish_buyer_reads_english_at_a_dutch_shop(buyer, visit, checkout_locale):
     shop, polish = roastery(buyer), visit(size=PHONE, locale="pl-PL")

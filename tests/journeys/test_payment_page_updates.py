@@ -45,6 +45,7 @@ def order_of(buyer, shop):
     return order
 
 
+@pytest.mark.extended
 class TestCountry:
     def test_stays_when_a_pickup_lengthens_the_list(self, buyer):
         shop = roastery(buyer)

@@ -33,6 +33,7 @@ def test_the_printed_link_takes_a_card_and_a_challenge(buyer, settings, handler)
     buyer.see("This check has ended")
 
 
+@pytest.mark.extended
 def test_the_printed_link_approves_a_saved_card_at_braintree(buyer, settings):
     settings.SARVEX_URL = buyer.url
     shop = new_shop(buyer.url, "braintree")

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from orders.models import Product
 from tests.journeys.browser import PHONE, Visitor
 from tests.journeys.conftest import Visit
@@ -53,6 +55,7 @@ class TestAShippedOrder:
         phone.page.wait_for_url("**/restock*")
 
 
+@pytest.mark.extended
 class TestAnId:
     def test_is_copied_by_a_button(self, acme: Shop, order: SampleOrder, visit: Visit) -> None:
         visitor = visit()

@@ -188,7 +188,7 @@ class TestDailyTasks:
         assert {acme.order(order.id)["status"] for order in orders} == {"shipped"}
         assert_clicks("Ship twenty orders", reader)
 
-    @pytest.mark.sample("viewer")
+    @pytest.mark.extended
     @only_for("viewer", "auditor", "manager", "finance")
     def test_export_a_month(self, acme: Shop, reader: Visitor) -> None:
         buy(acme)

@@ -49,6 +49,7 @@ class TestTheSearchBox:
 
         manager.page.wait_for_url(f"**/{order.id}")
 
+    @pytest.mark.extended
     def test_show_more_loads_the_remaining_results(self, acme: Shop, manager: Visitor) -> None:
         for _ in range(52):
             acme.checkout()

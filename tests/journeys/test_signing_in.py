@@ -31,11 +31,13 @@ class TestSigningIn:
         assert alerts[0] == alerts[1]
         visitor.examine()
 
+    @pytest.mark.extended
     def test_works_without_javascript(self, acme: Shop, visit: Visit) -> None:
         viewer, visitor = member_of(acme, "viewer"), visit(scripts=False)
         visitor.sign_in("/orders/sign-in", viewer.username, viewer.password)
         visitor.see("Sign out")
 
+    @pytest.mark.extended
     def test_opens_the_back_office_for_staff(self, visitor: Visitor) -> None:
         finance = staff_of("finance")
         visitor.sign_in("/admin/", finance.username, finance.password)
@@ -73,6 +75,7 @@ class TestNotFoundPage:
         visitor.examine()
 
 
+@pytest.mark.extended
 class TestKeyboardNavigation:
     def test_skip_link_is_visible_and_focuses_the_content(
         self, acme: Shop, visitor: Visitor

@@ -51,6 +51,7 @@ def submit(page):
     return page.evaluate("submitted")
 
 
+@pytest.mark.extended
 def test_offers_the_methods_that_fit_now(mount, account, stripe):
     stripe.configure_account(account.key, payment_methods=["ideal", "eps", "blik"])
     page = mount(currency="eur")
@@ -66,6 +67,7 @@ def test_offers_the_methods_that_fit_now(mount, account, stripe):
     assert page.get_by_label("Card number").is_visible()
 
 
+@pytest.mark.extended
 def test_follows_the_amount_and_the_capture_method(mount):
     page = mount(currency="chf")
     assert offered(page) == ["Card", "TWINT"]
@@ -75,6 +77,7 @@ def test_follows_the_amount_and_the_capture_method(mount):
     assert offered(page) == offered(mount(currency="eur", captureMethod="manual")) == []
 
 
+@pytest.mark.extended
 def test_creates_a_token_once_the_blik_code_is_complete(mount, account):
     page = mount(currency="pln")
     page.get_by_role("radio", name="BLIK").check()

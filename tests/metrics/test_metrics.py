@@ -50,6 +50,7 @@ class TestProcesses:
         charged = {"handler": "stripe", "verb": "charge", "outcome": "succeeded"}
         assert after.value(CALLS, **charged) - before.value(CALLS, **charged) == 1
 
+    @pytest.mark.extended
     def test_count_denials_by_code(self, installation: Installation, shop: Shop) -> None:
         mandate = new_mandate(shop, max_total=3500)
         before = installation.scrape()
@@ -77,6 +78,7 @@ class TestProcesses:
         )
         assert after.value("sarvex_charges_succeeded_total") > 1
 
+    @pytest.mark.extended
     def test_count_provider_calls_by_workers(self, installation: Installation, shop: Shop) -> None:
         before = installation.scrape().value(CALLS, verb="charge")
 
@@ -84,6 +86,7 @@ class TestProcesses:
 
         eventually(lambda: installation.scrape().value(CALLS, verb="charge") == before + 1)
 
+    @pytest.mark.extended
     def test_hold_no_more_connections_than_they_use(
         self, installation: Installation, shop: Shop
     ) -> None:
@@ -109,6 +112,7 @@ class TestLabels:
         assert "/pot" not in metrics.text
 
 
+@pytest.mark.extended
 class TestTheInstallation:
     def test_reports_the_last_runs_of_tasks_and_beat(self, installation: Installation) -> None:
         def has_run_recently() -> bool:

@@ -44,6 +44,7 @@ def test_refunds_pending_at_the_bank_have_their_own_queue(
     assert queue_lengths("refunds_at_banks", "indeterminate_operations") == [1, 0]
 
 
+@pytest.mark.extended
 def test_unknown_operations_are_counted_by_type(acme, stripe, monkeypatch):
     unknown_operation(acme, stripe, "payout")
     monkeypatch.setattr(installation, "_last_read", (-installation.CACHE_TTL, []))
@@ -54,6 +55,7 @@ def test_unknown_operations_are_counted_by_type(acme, stripe, monkeypatch):
     assert scrape.value("sarvex_operations_unknown") == 1
 
 
+@pytest.mark.extended
 def test_store_orders_and_stores_are_counted(acme, stripe, monkeypatch):
     healthy = new_store(acme, is_current=True, reconciled_at=ago(60))
     failing = new_store(acme, failures=3, failing_since=ago(5))

@@ -108,6 +108,7 @@ class TestATrace:
         assert spans[REQUEST].parent_span_id.hex() == agent
         assert spans["stripe charge"].parent_span_id == spans[REQUEST].span_id
 
+    @pytest.mark.extended
     def test_continues_in_the_worker(self, shop: Shop, collector: Collector) -> None:
         trace_id, agent = buy(shop, Prefer="respond-async")
 

@@ -51,6 +51,7 @@ def test_is_masked():
     assert COMPANY not in str(masked({"company": COMPANY}))
 
 
+@pytest.mark.extended
 def test_is_shown_printed_exported_and_erased(acme, stripe):
     order_id = acme.bought(shipping_address=OFFICE, buyer={"email": EMAIL})
     manager = member_of(acme, "manager")
@@ -78,6 +79,7 @@ def test_stays_when_the_merchant_corrects_the_street(acme, stripe):
     assert company_of(acme, order_id) is None
 
 
+@pytest.mark.extended
 def test_stays_when_the_buyer_changes_the_street_before_and_after_paying(acme, stripe):
     add_product(acme)
     add_public_keys(acme)
@@ -119,6 +121,7 @@ def test_another_one_needs_the_buyers_confirmation(acme, stripe):
     assert request["waiting_for"] == "buyer"
 
 
+@pytest.mark.extended
 def test_is_kept_in_the_address_book_for_the_next_cart(acme, stripe):
     assistant = Assistant.of(stocked(acme))
     paid_order(assistant, 1, OFFICE)
@@ -128,6 +131,7 @@ def test_is_kept_in_the_address_book_for_the_next_cart(acme, stripe):
     assert entry["address"]["company"] == COMPANY
 
 
+@pytest.mark.extended
 def test_an_assistants_stays_when_its_address_gets_the_approved_spelling(acme, stripe):
     assistant = Assistant.of(stocked(acme))
     paid_order(assistant, 1, ADDRESS)

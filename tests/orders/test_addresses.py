@@ -53,7 +53,7 @@ def test_every_listed_state_is_found_by_its_code():
         assert [state_code(country, code) for code in states(country)] == list(states(country))
 
 
-@pytest.mark.slow
+@pytest.mark.extended
 def test_every_country_has_its_own_name():
     assert [country_code(country.name) for country in countries().values()] == list(countries())
 

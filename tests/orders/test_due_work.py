@@ -116,6 +116,7 @@ class TestTasks:
 
         assert {"orders.reconcile_operations", "idempotency.deliver_due"} <= due()
 
+    @pytest.mark.extended
     def test_a_deferred_provider_event_is_applied(self, acme):
         acme.bought()
         acme.deliver_events()
@@ -175,6 +176,7 @@ class TestSenders:
         acme.bought()
         publish_events()
 
+    @pytest.mark.extended
     def test_a_purchase_wakes_the_webhook_sender(self, acme):
         with wakes("webhooks"):
             acme.bought()
@@ -202,6 +204,7 @@ class TestSenders:
 
         assert "webhooks" not in due()
 
+    @pytest.mark.extended
     @pytest.mark.usefixtures("mails")
     def test_a_sign_in_code_wakes_the_mailer(self, acme):
         with wakes("mail"), transaction.atomic():
@@ -213,6 +216,7 @@ class TestSenders:
 
         assert "mail" not in due()
 
+    @pytest.mark.extended
     def test_orders_and_polls_wake_the_store_sender(self, acme, woo):
         def finish():
             sync_due()

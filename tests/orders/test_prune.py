@@ -48,6 +48,7 @@ class TestPruning:
 
             assert list(Invitation.objects.all()) == [recent]
 
+    @pytest.mark.extended
     def test_keeps_the_stock_holds_and_imports_that_are_still_needed(self, acme, stripe):
         add_product(acme, stock=10)
         captured, authorized = (

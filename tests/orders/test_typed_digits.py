@@ -124,6 +124,7 @@ class TestAddresses:
         assert checkout.tax_amount == 0
         assert checkout.shipping_address.items() >= PLAIN.items()
 
+    @pytest.mark.extended
     def test_in_a_buyers_request_and_a_merchants_correction(self, acme):
         order_id = acme.bought(shipping_address=ADDRESS, buyer={"email": EMAIL})
         form = filled_in(Client().get(link_of(order_id)).text) | ADDRESS | {"type": "address"}
@@ -159,6 +160,7 @@ class TestAddresses:
 
 @pytest.mark.slow
 class TestSearch:
+    @pytest.mark.extended
     def test_reads_both_the_query_and_the_order(self, acme):
         metadata = {"merchant_order_id": in_script("7042")}
         order = Order.objects.get(
@@ -169,6 +171,7 @@ class TestSearch:
             for query in (text, *spellings(text)):
                 assert found(query, acme) == [order.checkout_id], query
 
+    @pytest.mark.extended
     def test_reads_an_order_number(self, acme):
         order = Order.objects.get(id=acme.bought())
 
@@ -185,6 +188,7 @@ class TestSearch:
 
         assert result["order_id"] == order_id
 
+    @pytest.mark.extended
     def test_finds_what_an_earlier_release_indexed(self, acme):
         order, unpaid = Order.objects.get(id=acme.bought()), acme.checkout()
         terms = vector(merchant=acme.id, texts=[], ids=[], raw_terms=[])
@@ -200,7 +204,7 @@ class TestSearch:
         assert TYPED["postal_code"] in member_of(acme, "viewer").see(f"/orders/{order.id}")
 
 
-@pytest.mark.slow
+@pytest.mark.extended
 def test_a_tracking_number_is_stored_as_its_carrier_reads_it(acme):
     order_id = acme.bought()
     body = {"carrier": "DHL", "tracking_number": in_script("JD0123456789")}

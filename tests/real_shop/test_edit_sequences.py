@@ -44,6 +44,7 @@ CASES = [
 ]
 
 
+@pytest.mark.sample("paid manual:TEE set:TEE=0")
 @pytest.mark.parametrize(("steps", "owed", "records"), CASES, ids=[case[0] for case in CASES])
 def test_each_item_is_paid_for_or_paid_back_once(
     merchant, staff, manager, stripe, steps, owed, records

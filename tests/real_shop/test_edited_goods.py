@@ -85,6 +85,7 @@ def test_everyone_reads_the_size_that_the_shop_sends(merchant, staff, manager):
     assert_nets(sale, "5.50")
 
 
+@pytest.mark.extended
 def test_an_undone_swap_leaves_no_trace(sale):
     sale.set_quantities(TEE=0, CAP=1)
     assert balance(sale) == -1210
@@ -96,6 +97,7 @@ def test_an_undone_swap_leaves_no_trace(sale):
     assert_nets(sale, "77.00")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("shipper", ["shop", "sarvex"])
 def test_an_added_item_is_shown_and_owed_but_not_charged(sale, manager, shipper):
     sale.set_quantities(CAP=1)
@@ -111,6 +113,7 @@ def test_an_added_item_is_shown_and_owed_but_not_charged(sale, manager, shipper)
     assert_nets(sale, "86.90")
 
 
+@pytest.mark.sample("False-660-refund_mug", "True-1650-<lambda>")
 @pytest.mark.parametrize("change", [refund_mug, lambda sale: sale.set_quantities(MUG=2)])
 @pytest.mark.parametrize(("is_collected", "owed"), [(False, 660), (True, 1650)])
 def test_an_addition_comes_off_a_refund_unless_it_is_paid(
@@ -147,6 +150,7 @@ def test_a_cheaper_swap_ships_after_its_refund_and_is_returned_at_its_price(
     assert_nets(sale, "15.40")
 
 
+@pytest.mark.extended
 def test_the_same_refund_by_amount_does_not_hold_the_shops_order(merchant, staff):
     sale = sell(merchant, staff, items(TEE=2))
     sale.set_quantities(TEE=0, CAP=2)
@@ -158,6 +162,7 @@ def test_the_same_refund_by_amount_does_not_hold_the_shops_order(merchant, staff
     assert sale.in_shop()["status"] == "on-hold"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("is_removed_first", [True, False])
 def test_an_item_that_is_added_after_a_refund_is_owed_in_full(sale, manager, is_removed_first):
     if is_removed_first:
@@ -171,6 +176,7 @@ def test_an_item_that_is_added_after_a_refund_is_owed_in_full(sale, manager, is_
     assert_nets(sale, "64.90")
 
 
+@pytest.mark.extended
 def test_a_removal_beside_a_swap_requests_the_removed_item(merchant, staff):
     sale = sell(merchant, staff, items(**{"POLO-M": 2, "MUG": 1}))
 
@@ -179,6 +185,7 @@ def test_a_removal_beside_a_swap_requests_the_removed_item(merchant, staff):
     assert requested(sale.id) == (1650, {1: 1})
 
 
+@pytest.mark.sample("remove dashboard-1")
 @pytest.mark.parametrize(
     ("steps", "count"),
     [("remove send", 1), ("remove dashboard", 1), ("refund remove", 0), ("enter send", 0)],
@@ -204,6 +211,7 @@ def test_sarvex_mails_a_refund_only_if_the_shop_does_not(
     assert ["Refund of 16.50" in subject for subject in subjects(sale, "refund")] == [True] * count
 
 
+@pytest.mark.sample("ordered0-edit0", "ordered3-edit3")
 @pytest.mark.parametrize(
     ("ordered", "edit"),
     [
@@ -230,6 +238,7 @@ def test_exchanged_goods_are_not_refunded_at_the_old_price(merchant, staff, mana
     assert sale.in_sarvex()["amount_refunded"] == 1650
 
 
+@pytest.mark.extended
 def test_a_return_of_one_of_two_sizes_is_refunded_in_the_shop(merchant, staff, manager):
     sale = sell(merchant, staff, items(**{"POLO-M": 2}))
     sale.set_quantities(POLO_M=1, POLO_L=1)
@@ -308,6 +317,7 @@ def test_a_cheaper_swap_is_refunded_at_its_captured_price(merchant, staff):
     assert (response.status, sale.in_sarvex()["amount_refunded"]) == (200, 990)
 
 
+@pytest.mark.extended
 def test_a_price_that_staff_lower_before_a_full_capture_is_owed(merchant, staff):
     sale = sell(merchant, staff, capture="manual", role="merchant")
     tee = sale.in_shop()["line_items"][1]
@@ -328,6 +338,7 @@ def test_a_paid_addition_that_is_removed_again_is_owed(sale, manager):
     assert (balance(sale), sale.row.state) == (-990, "differs")
 
 
+@pytest.mark.extended
 def test_a_refunded_item_that_staff_put_back_is_shown_and_owed(sale, manager):
     sale.set_quantities(TEE=0)
     send_refund(sale, manager)
@@ -337,6 +348,7 @@ def test_a_refunded_item_that_staff_put_back_is_shown_and_owed(sale, manager):
     assert (goods(sale.in_sarvex()), balance(sale)) == ({"MUG": 3, "TEE": 1}, 2200)
 
 
+@pytest.mark.sample("line0-edit0-990")
 @pytest.mark.fast("line0-edit0-990")
 @pytest.mark.parametrize(
     ("line", "edit", "due"),
@@ -390,6 +402,7 @@ def test_refunds_by_item_and_by_amount_both_pay_for_removed_lines(merchant, staf
     assert (balance(sale), sale.in_shop()["refunds"]) == (990 - 1650, [])
 
 
+@pytest.mark.extended
 def test_a_refunded_line_is_not_owed_again_beside_a_fee(sale):
     sale.edit_in_shop(fee_lines=[{"name": "Gift wrap", "total": "3.00"}])
     sale.act("refund", line_items=TEE, restock=True)
@@ -399,6 +412,7 @@ def test_a_refunded_line_is_not_owed_again_beside_a_fee(sale):
     assert (balance(sale), requested(sale.id)) == (330, None)
 
 
+@pytest.mark.extended
 def test_refunded_shipping_is_not_owed_again_beside_a_new_item(merchant, staff):
     sale = sell(merchant, staff, items(CAP=1))
     sale.set_quantities(CAP=0, MUG=1)
@@ -410,6 +424,7 @@ def test_refunded_shipping_is_not_owed_again_beside_a_new_item(merchant, staff):
     assert (balance(sale), sale.in_shop()["refunds"]) == (660, [])
 
 
+@pytest.mark.extended
 def test_a_return_after_a_swap_does_not_pay_for_the_swap(sale, manager):
     sale.set_quantities(MUG=2, CAP=1)
     send_refund(sale, manager)
@@ -421,6 +436,7 @@ def test_a_return_after_a_swap_does_not_pay_for_the_swap(sale, manager):
     assert_nets(sale, "53.90")
 
 
+@pytest.mark.extended
 def test_a_capture_keeps_a_lowered_price_beside_a_coupon(merchant, staff, coupon):
     sale = sell(merchant, staff, capture="manual", role="merchant", discount_codes=[coupon])
     tee = sale.in_shop()["line_items"][1]
@@ -453,6 +469,7 @@ def test_the_return_of_a_dearer_swap_is_one_refund(merchant, staff, manager):
     assert (sale.in_sarvex()["amount_refunded"], balance(sale)) == (2200, 0)
 
 
+@pytest.mark.sample("CAP-990")
 @pytest.mark.parametrize(("added", "price"), [("CAP", 990), ("MUG", 1650)])
 def test_a_paid_addition_is_returned_with_one_refund(merchant, staff, manager, added, price):
     sale = sell(merchant, staff, items(MUG=1, TEE=1))
@@ -468,6 +485,7 @@ def test_a_paid_addition_is_returned_with_one_refund(merchant, staff, manager, a
     assert goods(order) == {"MUG": 1, "TEE": 1}
 
 
+@pytest.mark.extended
 def test_an_exchange_by_manual_refund_withdraws_the_advice_to_refund(merchant, staff):
     sale = sell(merchant, staff, items(**{"POLO-M": 1}))
     refund_manually(sale, "POLO-M")

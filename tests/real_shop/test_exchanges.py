@@ -61,6 +61,7 @@ def take_steps(sale, steps):
         sale.sync()
 
 
+@pytest.mark.sample("A complete-hold remove add, AB complete")
 @pytest.mark.fast("A complete-hold remove add, AB complete")
 @pytest.mark.parametrize(
     ("shipment", "steps"),
@@ -108,6 +109,7 @@ def test_a_swap_is_not_refunded_before_it_ships_and_can_be_undone(sale, manager)
     assert order_requests.decide(sale.merchant, request, "accept").status == 200
 
 
+@pytest.mark.sample("swap")
 @pytest.mark.parametrize("change", ["swap", "shipment"])
 def test_accept_asks_the_shop_instead_of_waiting_for_the_poll(sale, change):
     if change == "swap":
@@ -139,6 +141,7 @@ def test_a_swap_alone_is_no_shipment_at_a_shop_that_does_not_track(sale):
     assert (result(request), parcels(sale)[1]) == (exchanged(M), (None, L, True))
 
 
+@pytest.mark.extended
 def test_an_exchange_needs_no_request_and_its_goods_can_be_returned(sale, staff):
     sale.act("ship", carrier="UPS", tracking_number="A")
 
@@ -172,6 +175,7 @@ def test_a_size_that_was_swapped_before_shipping_is_exchanged_twice(sale):
     assert (result(first), result(second)) == (exchanged(L), exchanged(M))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("edit", "sent", "owed"),
     [({"TEE": 0, "CAP": 1}, "1 × Cap", 1210), ({"TEE": 0, "MUG": 4}, "1 × Blue mug", 550)],
@@ -190,6 +194,7 @@ def test_another_product_is_an_exchange_too(merchant, staff, manager, edit, sent
     assert (sale.in_sarvex()["amount_refunded"], balance(sale)) == (owed, 0)
 
 
+@pytest.mark.sample("True")
 @pytest.mark.parametrize("is_old", [False, True])
 def test_a_box_of_the_first_shipment_is_not_the_exchange(sale, is_old):
     take_steps(sale, "A complete, AB" if is_old else "AB complete")

@@ -1,6 +1,9 @@
+import pytest
+
 from tests.real_shop.sales import sell
 
 
+@pytest.mark.extended
 def test_a_disputed_order_is_on_hold_until_the_dispute_is_won(sale, merchant, staff, stripe):
     before = sale.in_shop()["date_paid"], staff.stock("MUG")
 
@@ -29,6 +32,7 @@ def test_a_dispute_holds_the_order_when_staff_lift_their_own_hold(sale, merchant
     assert sum("bank disputes this payment" in note for note in sale.notes()) == 2
 
 
+@pytest.mark.extended
 def test_saving_a_page_from_before_the_hold_does_not_end_it(sale, merchant, stripe):
     dispute = stripe.dispute(sale.in_sarvex()["payment"]["reference"], account=merchant.account)
     merchant.post_events(stripe)
@@ -44,6 +48,7 @@ def test_saving_a_page_from_before_the_hold_does_not_end_it(sale, merchant, stri
     assert (sale.in_shop()["status"], sale.staff.stock("MUG")) == ("processing", 7)
 
 
+@pytest.mark.extended
 def test_a_partial_capture_is_on_hold_until_the_rest_is_assigned(merchant, staff):
     sale = sell(merchant, staff, capture="manual", role="merchant")
     sale.act("capture", amount=5500)

@@ -2,6 +2,8 @@
 
 import html
 
+import pytest
+
 from tests.orders.erasure.scans import erase
 from tests.orders.stores.woocommerce.samples import BUYER
 from tests.protocols.mcp import Mcp
@@ -23,6 +25,7 @@ def shop_notes(sale):
     return [note["text"] for note in get_order(sale).get("shop_notes", ())]
 
 
+@pytest.mark.extended
 def test_a_gift_message_stays_whole_beside_the_tracking_number(merchant, staff):
     sale = sell(merchant, staff, note=NOTE)
 

@@ -10,6 +10,7 @@ from tests.support.shops.shop import new_key
 from tests.support.shops.stores import items, open_cart
 
 
+@pytest.mark.extended
 def test_a_purchase_becomes_a_paid_order_and_takes_its_stock(sale, staff):
     order = sale.in_shop()
 
@@ -26,12 +27,14 @@ def test_a_refund_is_recorded_and_restocked_once(sale, staff):
     assert (staff.stock("MUG"), sale.row.state) == (8, "synced")
 
 
+@pytest.mark.extended
 def test_an_order_that_staff_complete_is_shipped(sale):
     sale.edit_in_shop(status="completed")
 
     assert sale.in_sarvex()["status"] == "shipped"
 
 
+@pytest.mark.extended
 def test_an_assistant_gets_the_shops_number_or_none(merchant, staff):
     model = Model(merchant)
     paid = model.complete(model.create(items(MUG=1), buyer=BUYER, shipping_address=ADDRESS), None)
@@ -62,6 +65,7 @@ def socks(request, staff):
     return sku
 
 
+@pytest.mark.sample("False")
 @pytest.mark.parametrize("is_variation", [False, True])
 def test_a_slow_shops_last_units_are_not_sold_twice(
     request, merchant, staff, monkeypatch, is_variation

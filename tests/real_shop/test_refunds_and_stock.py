@@ -20,6 +20,7 @@ pytestmark = pytest.mark.slow
 OFF_THE_TEE = [{"index": 1, "amount": 550}]
 
 
+@pytest.mark.extended
 def test_money_off_a_line_comes_off_its_return(sale):
     sale.act("refund", line_items=OFF_THE_TEE)
     assert stock(sale) == (7, 9)
@@ -31,6 +32,7 @@ def test_money_off_a_line_comes_off_its_return(sale):
     assert_nets(sale, "55.00")
 
 
+@pytest.mark.sample("off1-paid-another-way")
 @pytest.mark.parametrize("action", ["refund", "paid-another-way"])
 @pytest.mark.parametrize("off", [{"off_1": "16.50"}, {"off_0": "5"}])
 def test_money_off_does_not_pay_for_a_unit(sale, manager, action, off):
@@ -68,6 +70,7 @@ def test_a_parcel_that_came_back_is_deducted_once(sale):
     assert stock(sale) == (7, 8)
 
 
+@pytest.mark.extended
 def test_closing_an_unshipped_unit_restocks_it(sale):
     sale.act("refund", amount=2200)
 
@@ -77,6 +80,7 @@ def test_closing_an_unshipped_unit_restocks_it(sale):
     assert_nets(sale, "55.00")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("restock", "status", "mugs"), [(True, "cancelled", 10), (False, "processing", 8)]
 )

@@ -32,6 +32,7 @@ class TestCompletingAnAuthorisedOrder:
             sale.edit_in_shop(status="completed", shipping={"city": city})
         sale.sync()
 
+    @pytest.mark.extended
     def test_leaves_a_note_and_a_mail(self, sale):
         self.complete(sale)
 
@@ -73,6 +74,7 @@ class TestCompletingAnAuthorisedOrder:
         assert order_requests.decide(shop, request, "accept").status == 200
         assert sale.in_sarvex()["amount_refunded"] == 7150
 
+    @pytest.mark.extended
     def test_a_void_still_cancels_it(self, sale, manager):
         self.complete(sale)
 
@@ -81,6 +83,7 @@ class TestCompletingAnAuthorisedOrder:
         assert (sale.in_sarvex()["status"], sale.staff.stock("MUG")) == ("cancelled", 7)
         assert "voided" in manager.see(f"/orders/{sale.id}")
 
+    @pytest.mark.sample("2-6050")
     @pytest.mark.fast("2-6050")
     @pytest.mark.parametrize(("mugs", "captured"), [(3, 7700), (2, 6050), (4, 7700)])
     def test_captures_what_the_shop_shows_if_the_merchant_wants(
@@ -96,6 +99,7 @@ class TestCompletingAnAuthorisedOrder:
         assert not [text for text in subjects(sale, "payment_due") if "not captured" in text]
         assert_nets(sale, 27.5 + 16.5 * mugs)
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("way", ["form", "api"])
     def test_a_manual_capture_releases_the_removed_item(self, sale, manager, way):
         sale.set_quantities(TEE=0)
@@ -111,6 +115,7 @@ class TestCompletingAnAuthorisedOrder:
         assert (order["amount_captured"], order["status"]) == (5500, "shipped")
         assert_nets(sale, "55.00")
 
+    @pytest.mark.extended
     def test_does_not_send_a_failed_capture_again(self, sale, manager, stripe):
         manager.do("/orders/store/statuses", captures="on")
         stripe.fault("error_before", account=sale.merchant.account, method="POST", status=429)
@@ -131,6 +136,7 @@ def test_a_failed_refund_names_only_the_unit_to_leave_out(merchant, staff, strip
     assert strip_tags(sale.notes()[-1]).count("Leave out 1 × Blue mug of the 3 ordered.") == 1
 
 
+@pytest.mark.extended
 def test_notes_show_no_internal_ids(sale, manager):
     refund_mug(sale)
     sale.act("refund", line_items=MUG, restock=True)
@@ -172,6 +178,7 @@ def complete_with_tracking(sale, numbers):
     sale.edit_in_shop(status="completed", meta_data=[tracking(numbers)])
 
 
+@pytest.mark.sample("saves3")
 @pytest.mark.parametrize("saves", [["AB"], ["A", "AB"], ["", "AB"], ["XB", "BA"]])
 def test_every_tracking_number_arrives(sale, saves):
     for numbers in saves:

@@ -90,6 +90,7 @@ def test_a_refund_is_sent_once_when_a_manager_decides(manager, sale):
     assert_nets(sale, "60.50")
 
 
+@pytest.mark.extended
 def test_a_request_follows_later_refunds_and_can_be_paid_another_way(manager, sale):
     refund_mug(sale)
     outdated = manager.opens(f"/orders/{sale.id}/store-refund")
@@ -109,6 +110,7 @@ def test_a_request_follows_later_refunds_and_can_be_paid_another_way(manager, sa
     assert_nets(sale, "21.00")
 
 
+@pytest.mark.extended
 def test_a_mistaken_or_deleted_refund_is_not_paid(manager, sale):
     first = refund_mug(sale)
     manager.do(f"/orders/{sale.id}/store-refund-mistake")
@@ -125,7 +127,7 @@ def test_a_mistaken_or_deleted_refund_is_not_paid(manager, sale):
     assert_nets(sale, "77.00")
 
 
-@pytest.mark.sample("cancelled")
+@pytest.mark.extended
 @pytest.mark.parametrize("status", ["cancelled", "refunded"])
 def test_an_ended_order_does_not_ship(manager, sale, status):
     sale.edit_in_shop(status=status)
@@ -140,6 +142,7 @@ def test_an_ended_order_does_not_ship(manager, sale, status):
     assert_nets(sale, "0")
 
 
+@pytest.mark.extended
 def test_a_reopened_order_ships(sale):
     sale.edit_in_shop(status="cancelled")
     assert requested(sale.id) == (7700, {})
@@ -149,6 +152,7 @@ def test_a_reopened_order_ships(sale):
     assert_nets(sale, "77.00")
 
 
+@pytest.mark.sample("False")
 @pytest.mark.parametrize("is_removed_first", [True, False])
 def test_removed_units_are_deducted_and_restocked_once(sale, is_removed_first):
     mugs, tees = stock(sale)

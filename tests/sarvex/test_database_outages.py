@@ -155,6 +155,13 @@ class TestFrozenDatabase:
         assert all(b"\nsarvex_database_up 0.0\n" in scrape.content for scrape in scrapes)
         eventually(lambda: acme.get("/readyz").status == 200)
 
+    @pytest.mark.sample(
+        "pgbouncer-accept's commit-503-0",
+        "pgbouncer-accept's statement-503-0",
+        "pgbouncer-charge-202-1",
+        "pgbouncer-settle's commit-202-1",
+        "pgbouncer-settle's statement-202-1",
+    )
     @pytest.mark.parametrize(
         ("moment", "status", "charges"),
         [
@@ -235,6 +242,7 @@ class TestFrozenDatabase:
         with connection.cursor() as cursor:
             eventually(lambda: cursor.execute("SELECT * FROM writes").fetchall() == [(1,)])
 
+    @pytest.mark.sample("pgbouncer")
     def test_the_webhook_sender_gives_up_and_resumes(self, server, monkeypatch):
         stop, rounds = Event(), []
 
@@ -255,6 +263,7 @@ class TestFrozenDatabase:
 
         call_with_timeout(partial(Sender().run, stop, each_round=each_round))
 
+    @pytest.mark.extended
     @direct_only
     def test_an_idle_connection_to_a_frozen_session_is_replaced(self, server, monkeypatch):
         """As after a failover: the old primary stays frozen, and new connections work."""

@@ -187,6 +187,11 @@ def test_continues_without_the_database_and_redis(tmp_path):
     assert "Traceback" not in result.stderr
 
 
+@pytest.mark.extended(
+    "other site-url-not from this installation",
+    "trusts the address-proxy-client can choose its IP address",
+    "two hops-proxy-SARVEX_PROXIES=2",
+)
 @pytest.mark.parametrize(
     ("fault", "area", "text"),
     [
@@ -316,6 +321,7 @@ def test_reports_overdue_work(doctor):
         event.delete()
 
 
+@pytest.mark.extended
 class TestMail:
     @pytest.fixture
     def inbox(self, settings):

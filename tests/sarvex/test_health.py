@@ -74,6 +74,7 @@ class TestWithoutADatabase:
             assert b"secret-word" not in future.result().content
         assert anonymous.status_code == 401
 
+    @pytest.mark.extended
     def test_metrics_report_the_outage(self, without_database: str) -> None:
         scraped = requests.get(f"{without_database}/metrics", timeout=TEST_TIMEOUT)
 

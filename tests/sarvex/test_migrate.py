@@ -147,6 +147,7 @@ class TestMigrate:
 
 
 class TestBaseline:
+    @pytest.mark.extended
     def test_a_later_migration_is_unapplied_before_the_replaced_ones(self, tmp_path, monkeypatch):
         [latest] = MigrationLoader(None).graph.leaf_nodes("audit")
         (tmp_path / "9000_later.py").write_text(

@@ -60,6 +60,7 @@ def _bodies() -> Iterator[tuple[str, str, dict[str, Any]]]:
 
 
 class TestTheDocument:
+    @pytest.mark.extended
     def test_is_valid_openapi_3_1(self) -> None:
         from openapi_spec_validator import OpenAPIV31SpecValidator  # slow to import
 

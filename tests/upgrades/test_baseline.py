@@ -69,6 +69,7 @@ def initial_rows(database):
     return {table: sorted(map(values, rows)) for table, rows in tables.items()}
 
 
+@pytest.mark.extended
 def test_both_routes_give_the_same_schema_functions_triggers_and_privileges(baseline, stepwise):
     schema = read_schema(baseline)
 
@@ -85,6 +86,7 @@ def test_a_new_demos_quick_migrations_give_the_same_database(baseline, current_v
         assert initial_rows(baseline) == initial_rows(database)
 
 
+@pytest.mark.extended
 def test_both_routes_give_the_same_rows(baseline, stepwise):
     rows = initial_rows(baseline)
 
@@ -92,6 +94,7 @@ def test_both_routes_give_the_same_rows(baseline, stepwise):
     assert rows["auth_group_permissions"]
 
 
+@pytest.mark.extended
 def test_both_routes_check_unique_indexes_in_the_same_order(baseline, stepwise):
     """If a row violates several, PostgreSQL names the oldest in its error."""
     query = """

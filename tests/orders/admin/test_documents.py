@@ -19,6 +19,7 @@ LINK = re.compile(r'href="([^"]+)"')
 
 
 class TestFrontPage:
+    @pytest.mark.extended
     def test_links_to_the_manual(self, support: SignedInUser) -> None:
         assert "/admin/docs/index.md" in LINK.findall(support.see("/admin/"))
 

@@ -162,6 +162,7 @@ class TestHomePage:
 
         assert buttons(finance, acme) == ["Create its order", "Review finding", "Review"]
 
+    @pytest.mark.sample("missing-Retry sync")
     @pytest.mark.parametrize(
         ("state", "label"), [("missing", "Retry sync"), ("differs", "Review order")]
     )
@@ -172,6 +173,7 @@ class TestHomePage:
 
         assert buttons(support, acme) == [label]
 
+    @pytest.mark.extended
     def test_omits_a_dispute_that_needs_no_response(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
@@ -197,6 +199,7 @@ class TestHomePage:
         rest = finance.see(url)
         assert [each for each in [*operation_ids, foreign] if each not in rest] == [foreign]
 
+    @pytest.mark.extended
     def test_counts_the_lists_that_do_not_fit(
         self,
         acme: Shop,
@@ -210,6 +213,7 @@ class TestHomePage:
 
         assert buttons(finance, acme) == ["Review order", "View all"]
 
+    @pytest.mark.extended
     def test_names_no_order_to_staff_who_may_not_view_orders(
         self, acme: Shop, support: SignedInUser
     ) -> None:
@@ -220,6 +224,7 @@ class TestHomePage:
 
         assert BUYER["email"] not in support.see(f"/admin/?merchant={acme.id}")
 
+    @pytest.mark.extended
     def test_is_clear_only_if_the_background_checks_run(
         self, acme: Shop, finance: SignedInUser
     ) -> None:
@@ -260,6 +265,7 @@ class TestHomePage:
 
 
 class TestMenu:
+    @pytest.mark.extended
     def test_has_every_list_at_the_top_level_or_in_a_group(self, finance: SignedInUser) -> None:
         User.objects.filter(username=finance.username).update(is_superuser=True)
 

@@ -21,6 +21,7 @@ INVALID_MERCHANT_IDS = ["a\nb", "../x", "  ", "<b>", "acme/", "\u200b", "né"]
 
 
 class TestAuditLog:
+    @pytest.mark.sample("  ", "../x")
     @pytest.mark.parametrize("merchant", INVALID_MERCHANT_IDS)
     def test_renders_after_an_export_with_an_invalid_merchant(
         self, finance: SignedInUser, merchant: str
@@ -49,6 +50,7 @@ class TestPurchases:
 
 
 class TestKeys:
+    @pytest.mark.extended
     def test_pages_do_not_overlap(self, acme: Shop, finance: SignedInUser) -> None:
         for _ in range(PER_PAGE + 5):
             acme.another_key("agent")

@@ -46,6 +46,7 @@ def fail_look_ups(shop: Shop, stripe: SandboxControl) -> None:
 
 
 class TestManualResolution:
+    @pytest.mark.extended
     def test_rejects_failure_if_the_provider_reports_success(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
@@ -81,6 +82,7 @@ class TestManualResolution:
         assert "Stripe cannot find re_1" in response.text
         assert acme.order(order_id)["amount_refunded"] == 0
 
+    @pytest.mark.extended
     def test_rejects_success_if_the_provider_reports_failure(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
@@ -171,6 +173,7 @@ class TestManualResolution:
         assert "the request may still arrive" in response.text
         assert acme.order(order_id)["amount_refund_pending"] == 1000
 
+    @pytest.mark.extended
     def test_failure_waits_until_the_provider_can_no_longer_be_processing(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
@@ -225,6 +228,7 @@ class TestManualResolution:
         assert response.status_code == 422
         assert "Another operation was settled with this id" in response.text
 
+    @pytest.mark.extended
     def test_rejects_the_payment_of_another_charge(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
@@ -258,6 +262,7 @@ class TestManualResolution:
         assert response.status_code == 422
         assert "belongs to another payment" in response.text
 
+    @pytest.mark.extended
     def test_resubmitted_form_creates_one_order(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:

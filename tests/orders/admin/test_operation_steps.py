@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from audit.models import MutationAttempt
 from orders.sandbox.client import SandboxControl
 from tests.orders.admin.conftest import REFUNDS, order_of
@@ -23,6 +25,7 @@ class TestAnOperation:
         operation: dict[str, Any] = response.json()
         return operation
 
+    @pytest.mark.extended
     def test_is_resolved_by_a_status_check(
         self, acme: Shop, stripe: SandboxControl, support: SignedInUser
     ) -> None:
@@ -63,6 +66,7 @@ class TestAnOperation:
         )
         assert "dashboard" not in str(acme.operations())
 
+    @pytest.mark.extended
     def test_manual_resolution_requires_an_outcome_and_evidence(self, acme, stripe, finance):
         operation = self.unknown_refund(acme, stripe)
         path = f"/admin/orders/operation/{operation['id']}/settle/"
@@ -72,6 +76,7 @@ class TestAnOperation:
             assert finance.send(path, finance.form(path, **fields)).status_code == 422
             assert acme.operations()[0]["status"] == "indeterminate"
 
+    @pytest.mark.extended
     def test_can_be_cancelled_while_queued(self, acme: Shop, support: SignedInUser) -> None:
         order_id = order_of(acme)
         headers = {"Prefer": "respond-async"}

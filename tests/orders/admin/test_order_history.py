@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 
+import pytest
+
 from idempotency import request_log
 from orders.models import RefundRequest
 from orders.sandbox.client import SandboxControl
@@ -36,6 +38,7 @@ class TestTheHistory:
             f"{support.username}: Refund of 35.00 USD requested, awaiting approval"
         ]
 
+    @pytest.mark.extended
     def test_shows_the_approver_and_the_refund(
         self, acme: Shop, stripe: SandboxControl, support: SignedInUser, finance: SignedInUser
     ) -> None:
@@ -46,6 +49,7 @@ class TestTheHistory:
         page = finance.see(f"/admin/purchases/{request.order_id}/")
         assert '<p class="small">Refund of 35.00 USD approved</p>' in page
 
+    @pytest.mark.extended
     def test_shows_who_rejected_or_withdrew_a_request(
         self, acme: Shop, support: SignedInUser, finance: SignedInUser
     ) -> None:

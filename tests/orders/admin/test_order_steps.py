@@ -59,6 +59,7 @@ class TestOrderAction:
 
         assert acme.orders()[0]["shipping"] == {"carrier": "PostNord", "tracking_number": "37350"}
 
+    @pytest.mark.extended
     def test_is_hidden_and_rejected_in_the_wrong_status(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
@@ -72,6 +73,7 @@ class TestOrderAction:
         assert response.status_code == 409
         assert stripe.summary(acme.account).canceled == 0
 
+    @pytest.mark.extended
     def test_safe_methods_change_nothing(self, acme, stripe, finance):
         order_id = order_of(acme)
         before = (acme.orders(), acme.mutations(), acme.operations())
@@ -93,6 +95,7 @@ class TestOrderAction:
         assert response.status_code == 403
         assert acme.orders()[0]["status"] == "confirmed"
 
+    @pytest.mark.extended
     def test_requires_a_valid_intent(self, acme, finance):
         order_id = order_of(acme)
 
@@ -104,6 +107,7 @@ class TestOrderAction:
 
 
 class TestADisputedOrder:
+    @pytest.mark.extended
     def test_ships_only_with_an_override(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:

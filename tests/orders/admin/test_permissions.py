@@ -145,6 +145,7 @@ def views() -> Iterator[tuple[str, Any]]:
 
 
 class TestStaffGroup:
+    @pytest.mark.sample("finance")
     @pytest.mark.parametrize("group", GROUPS)
     def test_can_get_and_post_only_its_permitted_actions(
         self, targets: dict[str, str], group: str
@@ -160,6 +161,7 @@ class TestStaffGroup:
             else:
                 assert (get_status, post_status) == (403, 403), f"{group} may do {path}"
 
+    @pytest.mark.sample("auditor")
     @pytest.mark.parametrize("group", GROUPS)
     def test_can_stop_cards_and_mandates_except_for_auditors(self, acme, group):
         card, user = new_card(acme), staff_of(group)

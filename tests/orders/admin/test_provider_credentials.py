@@ -47,6 +47,7 @@ def test_no_group_can_set_credentials(acme, rival):
     assert row(acme).value("secret_key") == acme.account
 
 
+@pytest.mark.extended
 def test_first_credentials_are_checked_and_saved():
     shop, staff = shop_without_provider(), provider_admin()
     member = member_of(shop, "viewer")
@@ -85,6 +86,7 @@ def test_a_rejected_form_shows_no_secret_and_asks_for_each_again(acme):
     assert row(acme).value("webhook_secret") == "whsec_test"
 
 
+@pytest.mark.extended
 def test_another_account_needs_confirmation(acme, rival):
     staff = provider_admin()
     assert "despite this warning" not in staff.see(form_path(acme))

@@ -18,6 +18,7 @@ from tests.support.shops.users import SignedInUser, staff_of
 
 
 class TestARefundWithinTheLimit:
+    @pytest.mark.extended
     def test_needs_no_approval(
         self, acme: Shop, stripe: SandboxControl, support: SignedInUser
     ) -> None:
@@ -56,6 +57,7 @@ class TestARefundWithinTheLimit:
         assert stripe.summary(acme.account).amount_refunded == 1000
         assert RefundRequest.objects.filter(order_id=order_id).count() == 0
 
+    @pytest.mark.extended
     def test_limit_is_cumulative(
         self, acme: Shop, stripe: SandboxControl, support: SignedInUser
     ) -> None:
@@ -90,6 +92,7 @@ class TestARefundWithinTheLimit:
         assert acme.order(order_id)["amount_refunded"] == 2500
         assert RefundRequest.objects.filter(order_id=order_id).count() == 0
 
+    @pytest.mark.extended
     def test_does_not_count_refunds_by_finance(
         self, acme: Shop, stripe: SandboxControl, support: SignedInUser, finance: SignedInUser
     ) -> None:
@@ -101,6 +104,7 @@ class TestARefundWithinTheLimit:
 
         assert stripe.summary(acme.account).amount_refunded == 3000
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("currency", ["eur", "jpy"])
     def test_needs_approval_in_another_currency(
         self, acme: Shop, stripe: SandboxControl, support: SignedInUser, currency: str

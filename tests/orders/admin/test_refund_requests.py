@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
+import pytest
 from django.contrib.auth.models import Group, User
 
 from orders.models import RefundRequest
@@ -62,6 +63,7 @@ class TestARefundAboveTheLimit:
 
         assert RefundRequest.objects.filter(order_id=order_id).count() == 1
 
+    @pytest.mark.extended
     def test_allows_one_pending_request_per_order(self, acme: Shop, support: SignedInUser) -> None:
         order_id, other = order_of(acme), staff_of("support")
         refund_request_by(support, order_id)
@@ -71,6 +73,7 @@ class TestARefundAboveTheLimit:
         assert "has already requested a refund for this order" in page_text
         assert RefundRequest.objects.filter(order_id=order_id).count() == 1
 
+    @pytest.mark.extended
     def test_warns_against_shipping_while_pending(
         self, acme: Shop, support: SignedInUser, finance: SignedInUser
     ) -> None:
@@ -130,6 +133,7 @@ class TestARefundAboveTheLimit:
         assert stripe.summary(acme.account).refunds == (1 if approved else 0)
         assert request.decided_by == (approval if approved else rejection).sender.actor
 
+    @pytest.mark.extended
     def test_rejection_closes_the_request_with_a_reason(
         self, acme: Shop, stripe: SandboxControl, support: SignedInUser, finance: SignedInUser
     ) -> None:
@@ -152,6 +156,7 @@ class TestARefundAboveTheLimit:
         ]
         refund_request_by(support, order_id, "20.00")
 
+    @pytest.mark.extended
     def test_resubmission_after_rejection_refunds_nothing(
         self, acme: Shop, stripe: SandboxControl, support: SignedInUser, finance: SignedInUser
     ) -> None:
@@ -168,6 +173,7 @@ class TestARefundAboveTheLimit:
         assert "has refused this request. No new refund was submitted." in response.text
         assert stripe.summary(acme.account).refunds == 0
 
+    @pytest.mark.extended
     def test_resubmission_after_approval_reports_the_approval(
         self, acme: Shop, stripe: SandboxControl, support: SignedInUser, finance: SignedInUser
     ) -> None:
@@ -181,6 +187,7 @@ class TestARefundAboveTheLimit:
         assert "has approved this request. No new refund was submitted." in response.text
         assert stripe.summary(acme.account).refunds == 1
 
+    @pytest.mark.extended
     def test_resubmission_after_a_limit_increase_still_needs_approval(
         self, acme: Shop, stripe: SandboxControl, support: SignedInUser
     ) -> None:
@@ -194,6 +201,7 @@ class TestARefundAboveTheLimit:
         assert "The refund is sent after they approve it." in response.text
         assert stripe.summary(acme.account).refunds == 0
 
+    @pytest.mark.extended
     def test_stays_pending_while_a_newer_refund_is_in_progress(
         self, acme: Shop, stripe: SandboxControl, support: SignedInUser, finance: SignedInUser
     ) -> None:
@@ -211,6 +219,7 @@ class TestARefundAboveTheLimit:
         assert request.status == "waiting"
         assert stripe.summary(acme.account).refunds == 0
 
+    @pytest.mark.extended
     def test_can_be_withdrawn_by_the_requester(self, acme: Shop, support: SignedInUser) -> None:
         request = refund_request_by(support, order_of(acme))
 
@@ -233,6 +242,7 @@ class TestARefundAboveTheLimit:
         assert request.status == "waiting"
         assert stripe.summary(acme.account).amount_refunded == 1000
 
+    @pytest.mark.extended
     def test_stays_pending_after_a_refund_in_the_provider_dashboard(
         self, acme: Shop, stripe: SandboxControl, support: SignedInUser, finance: SignedInUser
     ) -> None:
@@ -250,6 +260,7 @@ class TestARefundAboveTheLimit:
         assert request.status == "waiting"
         assert stripe.summary(acme.account).refunds == 1
 
+    @pytest.mark.extended
     def test_approving_again_retries_an_unsent_refund(
         self, acme: Shop, stripe: SandboxControl, support: SignedInUser, finance: SignedInUser
     ) -> None:

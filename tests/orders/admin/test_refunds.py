@@ -17,6 +17,7 @@ from tests.support.shops.users import SignedInUser, staff_of
 
 
 class TestARefund:
+    @pytest.mark.extended
     def test_can_be_for_everything_and_records_the_user(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
@@ -71,6 +72,7 @@ class TestARefund:
         assert all("Nothing was done twice" in response.text for response in responses[1:])
         assert acme.orders()[0]["amount_refunded"] == 1000
 
+    @pytest.mark.extended
     def test_is_not_repeated_after_the_replay_window(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
@@ -114,6 +116,7 @@ class TestARefund:
         assert (first.status_code, second.status_code) == (200, 409)
         assert "Not done." in second.text
 
+    @pytest.mark.extended
     def test_stale_form_shows_the_other_refund_and_keeps_the_input(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
@@ -128,6 +131,7 @@ class TestARefund:
         assert 'value="35.00"' in response.text, "the form lost its input"
         assert stripe.summary(acme.account).amount_refunded == 1000
 
+    @pytest.mark.extended
     def test_form_cannot_be_reused_for_another_amount(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
@@ -140,7 +144,7 @@ class TestARefund:
         assert response.status_code == 409
         assert stripe.summary(acme.account).amount_refunded == 1000
 
-    @pytest.mark.sample("usd-1.2345-at most 2 decimals")
+    @pytest.mark.extended
     @pytest.mark.parametrize(
         ("currency", "amount", "error"),
         [
@@ -172,6 +176,7 @@ class TestARefund:
         assert error in response.text
         assert stripe.summary(shop.account).refunds == 0
 
+    @pytest.mark.extended
     @pytest.mark.parametrize(
         ("currency", "amount", "minor_units"), [("jpy", "580", 580), ("bhd", "1.23", 1230)]
     )
@@ -190,6 +195,7 @@ class TestARefund:
 
         assert stripe.summary(shop.account).amount_refunded == minor_units
 
+    @pytest.mark.extended
     def test_needs_a_reason(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
@@ -202,6 +208,7 @@ class TestARefund:
         assert response.status_code == 422
         assert stripe.summary(acme.account).refunds == 0
 
+    @pytest.mark.extended
     def test_cannot_exceed_the_refundable_amount(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
@@ -212,6 +219,7 @@ class TestARefund:
         assert "Not done." in page_text
         assert stripe.summary(acme.account).refunds == 0
 
+    @pytest.mark.extended
     def test_unknown_outcome_is_reported_and_holds_the_amount(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
@@ -225,6 +233,7 @@ class TestARefund:
         assert "Refund being checked" in page_text
         assert acme.orders()[0]["amount_refund_pending"] == 1000
 
+    @pytest.mark.extended
     def test_unsent_refund_can_be_retried_with_the_same_form(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:

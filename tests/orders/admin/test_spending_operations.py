@@ -88,6 +88,7 @@ class TestAPayout:
         assert (payee.statuses(), payee.spent_and_held()) == (["cancelled"], (0, 0))
         assert connect(acme).transfers() == []
 
+    @pytest.mark.extended
     def test_is_not_a_purchase_or_revenue(self, acme, stripe, finance):
         new_payee(acme).pay(amount=4321)
         new_card(acme).pay(4321)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import csv
 import io
 
+import pytest
 import stripe as sdk
 
 from orders.models import Merchant, Operation, Order
@@ -62,6 +63,7 @@ class TestLateTransaction:
 
 
 class TestADisputedOrder:
+    @pytest.mark.extended
     def test_is_flagged_in_search_results_and_exports(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:

@@ -57,6 +57,7 @@ class TestASubmittingOperation:
         assert findings(acme) == {}
 
 
+@pytest.mark.extended
 class TestAChargeAfterAStored500:
     @pytest.fixture
     def operation(self, acme, stripe):

@@ -47,6 +47,7 @@ class TestStaff:
         assert secret not in page
         assert endpoint.secret_sealed not in page
 
+    @pytest.mark.extended
     def test_disable_and_enable_an_endpoint(self, acme: Shop, support: SignedInUser) -> None:
         with receiver() as shop:
             endpoint = endpoint_with_deliveries(acme, shop.url)
@@ -65,6 +66,7 @@ class TestStaff:
         assert [entry["actor"] for entry in entries] == [support.actor]
         assert entries[0]["handler_response"]["reason"] == "staff"
 
+    @pytest.mark.extended
     def test_see_automatically_disabled_endpoints_on_the_home_page(
         self, acme: Shop, support: SignedInUser
     ) -> None:

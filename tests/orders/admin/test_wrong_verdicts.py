@@ -55,6 +55,7 @@ class TestIncorrectResolution:
         page = finance.see("/admin/anomalies/?kind=provider_differs")
         assert order_id in page
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("action", ["capture", "void"])
     def test_is_flagged_if_the_payment_is_still_only_authorised(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser, action: str
@@ -82,6 +83,7 @@ class TestIncorrectResolution:
         assert (anomaly["kind"], anomaly["order_ids"]) == ("provider_differs", [order_id])
         assert "no refund re_1" in anomaly["detail"]
 
+    @pytest.mark.extended
     def test_failed_charge_gets_its_order_under_an_internal_key(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
@@ -161,6 +163,7 @@ class TestIncorrectResolution:
         assert "was marked as failed" in late
         assert acme.complete(checkouts[1], new_key()).status == 200
 
+    @pytest.mark.extended
     def test_later_dashboard_refund_is_recorded_and_flagged(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:
@@ -224,6 +227,7 @@ class TestRefundWhoseIdWasAssignedToAnother:
 
 
 class TestMarkingAsFailed:
+    @pytest.mark.extended
     def test_ignores_a_provider_id_left_in_the_form(
         self, acme: Shop, stripe: SandboxControl, finance: SignedInUser
     ) -> None:

@@ -33,6 +33,7 @@ def paid(payee, reference, **options):
 
 
 class TestNearMatch:
+    @pytest.mark.extended
     def test_is_reported_but_the_next_invoice_is_not(self, acme):
         payee = new_payee(acme)
         first = paid(payee, "INV-01001")

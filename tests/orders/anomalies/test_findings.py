@@ -49,6 +49,7 @@ def order_in_former_account(shop: Shop) -> str:
 
 
 class TestAFinding:
+    @pytest.mark.extended
     def test_repeated_scans_update_one_row(self, acme: Shop, stripe: SandboxControl) -> None:
         first, second = bought(acme), bought(acme)
 
@@ -62,6 +63,7 @@ class TestAFinding:
         assert (updated.kind, updated.subject) == ("likely_duplicate", second["order_id"])
         assert updated.evidence["order_ids"] == [first["order_id"], second["order_id"]]
 
+    @pytest.mark.extended
     def test_ends_when_a_scan_no_longer_detects_it(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -100,6 +102,7 @@ class TestAFinding:
         outcomes = {row.subject: row.ended_as for row in findings(acme)}
         assert outcomes == {ongoing.id: "", ended.id: "gone"}
 
+    @pytest.mark.extended
     def test_lapses_outside_the_scan_window(self, acme: Shop, stripe: SandboxControl) -> None:
         orders = [bought(acme)["order_id"], bought(acme)["order_id"]]
         watch_anomalies()
@@ -143,6 +146,7 @@ class TestClosingAFinding:
         [entry] = acme.mutations(mutation_type="close_finding")
         assert entry["error_message"] == "Refunded in the dashboard"
 
+    @pytest.mark.extended
     def test_does_not_hide_a_recurrence(self, acme: Shop, stripe: SandboxControl) -> None:
         late_charge = a_failed_charge(acme, contradicted_by="pi_stray")
         watch_anomalies()
@@ -169,6 +173,7 @@ class TestClosingAFinding:
         assert operation_ids == [[late_charges[4]], [late_charges[0]]]
         assert second["next_cursor"] is None
 
+    @pytest.mark.extended
     def test_requires_a_reason_and_an_open_finding(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -204,6 +209,7 @@ class TestReconciliation:
         assert [(row.id, row.ended_as) for row in findings(acme)] == [(finding.id, "gone")]
         assert list_anomalies(acme) == []
 
+    @pytest.mark.extended
     def test_records_a_repaired_discrepancy(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought(buyer=BUYER)
         acme.refund_in_dashboard(stripe, order_id, 1000)
@@ -231,6 +237,7 @@ class TestReconciliation:
 
         assert findings(acme) == []
 
+    @pytest.mark.extended
     def test_repeated_run_creates_no_duplicate_findings(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

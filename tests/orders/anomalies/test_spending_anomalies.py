@@ -42,6 +42,7 @@ def force_capture(card, amount):
 
 
 class TestOrdinarySpending:
+    @pytest.mark.extended
     def test_up_to_the_limit_raises_nothing(self, acme):
         payee = new_payee(acme, max_total=7000, max_per_day=7000, max_purchases=3)
         card = new_card(acme, payee.mandate)
@@ -70,6 +71,7 @@ class TestALateCharge:
         assert open_findings(acme) == []
 
 
+@pytest.mark.extended
 class TestUnapprovedCardSpending:
     def test_within_the_limits_is_one_finding(self, acme):
         card = new_card(acme, max_total=5000)
@@ -114,7 +116,7 @@ class TestUnapprovedCardSpending:
 
 
 class TestAnEarlierPeriod:
-    @pytest.mark.sample("max_per_week-days0-None")
+    @pytest.mark.extended
     @pytest.mark.parametrize(
         ("limit", "days", "excess"),
         [
@@ -136,6 +138,7 @@ class TestAnEarlierPeriod:
 
 
 class TestAChangedLimit:
+    @pytest.mark.extended
     def test_is_exceeded_only_by_later_spending(self, acme):
         card = new_card(acme, max_per_month=10000, time_zone="America/Los_Angeles")
         earlier = {"day": date(2026, 3, 1), "held": 0, "spent": 9900, "purchases": 1}
@@ -197,6 +200,7 @@ class TestACardWrite:
 
 
 class TestAnUnclaimedPayout:
+    @pytest.mark.extended
     def test_is_overdue_only_after_paypal_should_have_returned_it(self, stripe):
         shop = open_shop("acme", handlers=("paypal",))
         shop.provider().configure(payout_status="UNCLAIMED")

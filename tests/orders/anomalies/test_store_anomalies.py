@@ -42,8 +42,8 @@ def kinds(shop):
     return [anomaly["kind"] for anomaly in anomalies(shop)]
 
 
+@pytest.mark.extended
 class TestAnUnsyncedOrder:
-    @pytest.mark.sample("differs-store_order_differs-Order 1001 is different in the store.")
     @pytest.mark.parametrize(
         ("state", "kind", "message"),
         [
@@ -115,6 +115,7 @@ class TestAStore:
         assert kinds(acme) == expected_kinds
 
 
+@pytest.mark.extended
 def test_an_oversold_product_is_a_finding_until_it_is_restocked(acme):
     for sku, stock in {"TEE": -2, "CAP": 0, "PDF": None}.items():
         Product.objects.create(merchant_id=acme.id, sku=sku, name="Tee", unit_amount=1, stock=stock)
@@ -128,6 +129,7 @@ def test_an_oversold_product_is_a_finding_until_it_is_restocked(acme):
     assert anomalies(acme) == []
 
 
+@pytest.mark.extended
 def test_store_anomalies_can_be_read_page_by_page(acme):
     for _ in range(2):
         store = new_store(acme, failures=3, failing_since=ago(30))
@@ -144,6 +146,7 @@ def test_store_anomalies_can_be_read_page_by_page(acme):
     assert [page["data"][0] for page in pages] == anomalies(acme)
 
 
+@pytest.mark.extended
 class TestStoreNumbers:
     def verdict(self, order_id):
         return checkout_verdict(Order.objects.get(id=order_id).checkout).verdict

@@ -36,7 +36,7 @@ def reported(shop):
     return mismatches, list(mails.values_list("subject", flat=True))
 
 
-@pytest.mark.sample("webhook")
+@pytest.mark.sample("response")
 @pytest.mark.parametrize(
     "path", [pytest.param("response", marks=pytest.mark.fast), "webhook", "restore"]
 )

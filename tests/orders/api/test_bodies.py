@@ -134,6 +134,7 @@ class TestAnOmittedBody:
 
         problem(response, "idempotency_key_reused")
 
+    @pytest.mark.sample("framing3--400-0", "framing4--400-0", 'framing5-{"amount": 1000}-400-0')
     @pytest.mark.parametrize(
         ("framing", "stream", "status", "captured"),
         [

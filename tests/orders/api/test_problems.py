@@ -230,6 +230,7 @@ class TestUnreachableDatabase:
 
 
 class TestATrailingSlash:
+    @pytest.mark.extended
     def test_is_ignored_without_a_redirect(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
@@ -250,6 +251,7 @@ class TestATrailingSlash:
                 assert with_slash.content == without.content
             assert acme.get("/nothing/").status == 404
 
+    @pytest.mark.extended
     def test_is_kept_if_part_of_an_idempotency_key(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

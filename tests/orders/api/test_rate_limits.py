@@ -81,6 +81,7 @@ def assert_limited(response, send):
 
 
 class TestRequestLimit:
+    @pytest.mark.sample("mcp")
     @pytest.mark.parametrize("send", FORMATS)
     def test_counts_each_request_of_a_key_once(self, acme, settings, send):
         settings.SARVEX_RATE_LIMIT = 2
@@ -109,6 +110,7 @@ class TestRequestLimit:
 
 
 class TestFailureLimit:
+    @pytest.mark.sample("ucp_tool")
     @pytest.mark.parametrize("send", FORMATS)
     def test_limits_failures_and_never_a_valid_key(self, acme, address, send):
         first, second, third = (send(acme, f"wrong-{n}", address) for n in range(3))

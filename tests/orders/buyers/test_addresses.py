@@ -66,7 +66,7 @@ class TestTheDefault:
 
         assert assistant.pay_again(more(assistant)["id"])["order"]["shipping_address"] == ADDRESS
 
-    @pytest.mark.sample("braintree")
+    @pytest.mark.extended
     @pytest.mark.parametrize("handler", PAY_ON_PAGE)
     def test_is_set_by_a_first_order_only_if_the_buyer_opts_in(self, stripe, handler):
         assistant = Assistant.of(stocked(open_shop("acme", handlers=(handler,))))
@@ -96,6 +96,7 @@ class TestTheDefault:
         double_click(account_of(assistant), "Make default")
         assert default_of(assistant) == ADDRESS
 
+    @pytest.mark.extended
     def test_needs_a_session_and_a_successful_payment(self, assistant):
         assistant.grant()
         cart = assistant.cart(shipping_address=MOTHER)
@@ -117,6 +118,7 @@ class TestTheDefault:
 
 
 class TestTheAddresses:
+    @pytest.mark.extended
     def test_a_removed_one_returns_only_when_the_buyer_pays_again(self, assistant):
         assistant.grant()
         earlier = more(assistant)["id"]
@@ -128,6 +130,7 @@ class TestTheAddresses:
         buyer_orders(assistant, ADDRESS, 2)
         assert is_approved(assistant, ADDRESS)
 
+    @pytest.mark.extended
     def test_outlast_a_connection_but_are_hidden_from_an_unused_one(self, acme, assistant):
         buyer_orders(assistant, ADDRESS, default_address=True)
         disconnect(assistant.connection.id, actor="system:test", now=timezone.now())
@@ -139,6 +142,7 @@ class TestTheAddresses:
         buyer_orders(again, MOTHER, budget="100")
         assert (default_of(again), is_approved(again, ADDRESS)) == (ADDRESS, True)
 
+    @pytest.mark.extended
     def test_include_a_guests_cart_that_the_buyer_paid_signed_in(self, acme, assistant):
         assistant.grant()
         open_to_guests(acme)
@@ -182,6 +186,7 @@ class TestTheAddresses:
 
 
 class TestACorrection:
+    @pytest.mark.sample("buyer")
     @pytest.mark.parametrize("payer", [pytest.param("buyer", marks=pytest.mark.fast), "budget"])
     def test_revokes_the_mistyped_address(self, acme, assistant, payer):
         order_id = buyer_orders(assistant, ADDRESS, budget="200")
@@ -211,6 +216,7 @@ class TestAParcel:
 
         assert code_of(assistant.pay_saved(cart)) == "buyer_required"
 
+    @pytest.mark.sample("None")
     @pytest.mark.parametrize("address", [pytest.param(None, marks=pytest.mark.fast), NAMELESS])
     def test_needs_a_recipient_and_an_address_on_the_page_but_not_with_a_token(self, acme, address):
         cart = open_cart(stocked(acme), shipping_address=ADDRESS)

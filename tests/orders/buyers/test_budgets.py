@@ -66,13 +66,13 @@ def code_of(result):
     return result.get("error", {}).get("code")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("handler", PAY_ON_PAGE)
 class TestEachProvider:
     @pytest.fixture
     def assistant(self, stripe, handler):
         return Assistant.of(stocked(open_shop("acme", handlers=(handler,))))
 
-    @pytest.mark.sample("braintree")
     def test_saves_the_method_charges_it_and_removes_it(self, assistant, consent):
         shop, cart = assistant.shop, assistant.new_cart(2)
 
@@ -89,7 +89,6 @@ class TestEachProvider:
         sync_consents()
         assert assistant.connection.consents.get().removed_at
 
-    @pytest.mark.sample("braintree")
     def test_both_responses_can_be_lost(self, assistant):
         shop, first = assistant.shop, assistant.new_cart(1)
         # Adyen's first request only starts the bank's challenge.
@@ -114,6 +113,7 @@ class TestSpending:
 
         assert read_mandate(assistant.shop, consent.mandate_id)["max_per_month"] == 5000
 
+    @pytest.mark.extended
     def test_above_the_limit_the_buyer_pays_and_can_raise_it(self, assistant, consent):
         assistant.pay_saved(assistant.new_cart(6))
         cart = assistant.new_cart(2)
@@ -144,7 +144,7 @@ class TestSpending:
 
         assert charges(assistant.shop) == [1500, 3000]
 
-    @pytest.mark.sample("arguments0-None")
+    @pytest.mark.extended
     @pytest.mark.parametrize(
         ("arguments", "code"),
         [
@@ -174,6 +174,7 @@ class TestSpending:
         Consent.objects.filter(id=consent.id).update(livemode=True)
         assert reason(buyer=None) == CHANGED
 
+    @pytest.mark.extended
     def test_a_retry_replays_after_the_budget_has_ended(self, assistant, consent):
         cart, key = assistant.cart(), new_key()
         order_id = assistant.pay_saved(cart, key)["order_id"]
@@ -182,6 +183,7 @@ class TestSpending:
         assert assistant.pay_saved(cart, key)["order_id"] == order_id
         assert code_of(assistant.pay_saved(assistant.cart(3))) == "mandate_revoked"
 
+    @pytest.mark.extended
     def test_a_payment_that_was_not_sent_does_not_use_a_replaced_card(self, assistant, consent):
         cart, key = assistant.cart(), new_key()
         assistant.shop.provider().fault("rate_limited", kind="charge")
@@ -209,6 +211,7 @@ class TestSpending:
         assert code_of(assistant.pay_saved(assistant.shop.checkout())) == "not_found"
 
 
+@pytest.mark.extended
 class TestLinkWithoutTheBuyersSession:
     @pytest.mark.parametrize("email", [None, "stranger@example.com"])
     def test_grants_nothing(self, assistant, email):
@@ -232,11 +235,13 @@ class TestLinkWithoutTheBuyersSession:
 
 
 class TestGranting:
+    @pytest.mark.sample("0")
     @pytest.mark.parametrize("limit", ["", "0", "-5", "lots", "1.2345", "9" * 20])
     def test_a_wrong_limit_charges_nothing(self, assistant, limit):
         assert "limit" in assistant.buyer_pays(assistant.cart(), budget=limit)["error"]
         assert charges(assistant.shop) == []
 
+    @pytest.mark.extended
     def test_records_the_wording_that_the_page_showed(self, assistant):
         page = assistant.tab(assistant.cart()).text
 
@@ -246,6 +251,7 @@ class TestGranting:
         assert "Helper (assistant.example)" in consent.wording
         assert consent.mandate.max_per_month == 100050
 
+    @pytest.mark.extended
     def test_a_declined_payment_grants_nothing_later(self, assistant):
         cart = assistant.cart()
         assert assistant.buyer_pays(cart, "decline", budget="100")["error"]
@@ -257,6 +263,7 @@ class TestGranting:
         assert "has not saved" in result["error"]["message"]
         assert not Mandate.objects.filter(merchant=assistant.shop.id).exists()
 
+    @pytest.mark.extended
     def test_a_consent_that_ended_while_pending_only_removes_its_method(self, assistant):
         assistant.shop.provider().fault("drop_after", kind="charge")
         assistant.buyer_pays(assistant.cart(), budget="100")
@@ -268,6 +275,7 @@ class TestGranting:
         assert assistant.connection.consents.get().removed_at
         assert not Mandate.objects.filter(merchant=assistant.shop.id).exists()
 
+    @pytest.mark.extended
     def test_stops_waiting_for_a_method_that_the_provider_saves_late(self, stripe):
         assistant = Assistant.of(stocked(open_shop("acme", handlers=("paypal",))))
         paypal = assistant.shop.provider()
@@ -317,6 +325,7 @@ class TestChanging:
         with pytest.raises(NotFound):
             budgets.resume_budget(*ids, now=now)
 
+    @pytest.mark.extended
     def test_a_pause_is_not_undone_by_a_pending_consent(self, assistant, consent):
         assistant.shop.provider().fault("drop_after", kind="charge")
         assistant.buyer_pays(assistant.cart(), budget="200")
@@ -347,6 +356,7 @@ class TestChanging:
         budgets.pause_budget(consent.connection_id, mandate, now=timezone.now())
         assert change_mandate(acme, mandate, "resume").status == 409
 
+    @pytest.mark.extended
     def test_the_method_stays_at_the_provider_while_a_charge_is_unknown(self, assistant, consent):
         shop = assistant.shop
         shop.provider().fault("drop_after", kind="charge")
@@ -369,6 +379,7 @@ class TestChanging:
         cup = assistant.create(items(CUP=1), shipping_address=ADDRESS)
         assert assistant.pay_saved(cup)["status"] == "completed"
 
+    @pytest.mark.extended
     def test_an_enforced_mandate_does_not_limit_the_signed_in_buyer(self, stripe):
         assistant = Assistant.of(stocked(open_shop("acme", handlers=("braintree",))))
         shop, agent = assistant.shop, assistant.connection.agent

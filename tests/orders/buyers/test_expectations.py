@@ -42,6 +42,7 @@ def test_one_express_order_does_not_choose_express_for_the_next(acme, assistant)
     assert (bool(cart["shipping_address"]), cart["shipping_amount"]) == (True, 0)
 
 
+@pytest.mark.extended
 def test_an_invalid_code_is_a_question_for_the_buyer(assistant):
     assistant.grant()
     checkout_id = assistant.cart(discount_codes=["SPRING"])
@@ -53,6 +54,7 @@ def test_an_invalid_code_is_a_question_for_the_buyer(assistant):
     assert "complete_checkout" in removed["next_step"]
 
 
+@pytest.mark.sample("cancelled")
 @pytest.mark.fast("cancelled")
 @pytest.mark.parametrize(
     ("is_shipped", "refund", "expected"),
@@ -85,6 +87,7 @@ def test_a_refund_that_bounces_counts_until_it_is_paid_another_way(acme, assista
 
 
 class TestRaising:
+    @pytest.mark.sample("stripe")
     @pytest.mark.fast("stripe")
     @pytest.mark.parametrize("handler", PAY_ON_PAGE)
     def test_needs_a_new_consent_but_no_card(self, handler, stripe):
@@ -116,6 +119,7 @@ class TestRaising:
             account.submit("Raise limit", **{"limit": "80", "agreed": "on"} | fields)
             assert (account.status, left(assistant)) == (400, 2000), fields
 
+    @pytest.mark.extended
     def test_lifts_no_pause(self, assistant):
         consent, account = assistant.grant("20.00"), account_of(assistant)
         account.submit("Pause budget")
@@ -133,6 +137,7 @@ class TestRaising:
 
         assert outcome(assistant.pay_saved(assistant.cart())) == "mandate_suspended"
 
+    @pytest.mark.extended
     def test_keeps_the_method_for_an_earlier_charge_without_an_outcome(self, assistant, stripe):
         assistant.grant()
         stripe.fault("drop_after", account=assistant.shop.account, method="POST")
@@ -146,6 +151,7 @@ class TestRaising:
         assert assistant.connection.consents.get(max_per_month=20000).removed_at is None
 
 
+@pytest.mark.extended("True")
 @pytest.mark.parametrize("sells_to_eu", [True, False])
 def test_an_assistant_gets_the_withdrawal_form(acme, assistant, sells_to_eu):
     AgentSettings.objects.filter(merchant=acme.id).update(sells_to_eu=sells_to_eu)

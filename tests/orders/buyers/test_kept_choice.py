@@ -16,7 +16,7 @@ def box(page):
     return is_ticked, re.search(r'id="budget"[^>]* value="(.*?)"', page)[1]
 
 
-@pytest.mark.sample("stripe")
+@pytest.mark.extended
 @pytest.mark.parametrize("handler", ["stripe", "adyen", "braintree", "paypal"])
 def test_a_decline_keeps_the_choice_and_the_confirmation_names_it(stripe, handler):
     assistant = Assistant.of(stocked(open_shop("acme", handlers=(handler,))))

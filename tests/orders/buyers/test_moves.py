@@ -34,6 +34,7 @@ def ask(assistant, order_id, address):
     return result["request"]
 
 
+@pytest.mark.extended("move")
 @pytest.mark.parametrize(
     ("address", "action", "default"),
     [(NEW_HOME, "confirm", NEW_HOME), (NEW_HOME, "confirm_once", HOME), (MOTHER, "confirm", HOME)],
@@ -52,6 +53,7 @@ def test_only_a_confirmed_move_changes_it(acme, assistant, order_id, address, ac
     assert [each for each in (HOME, address) if is_approved(assistant, each)] == [default]
 
 
+@pytest.mark.sample("choice1-default1")
 @pytest.mark.parametrize(("choice", "default"), [({}, NEW_HOME), ({"once": "on"}, HOME)])
 def test_a_signed_in_buyer_moves_on_the_order_page(acme, assistant, order_id, choice, default):
     browser, link = Client(), link_of(order_id, assistant.connection.actor)

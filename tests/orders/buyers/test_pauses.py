@@ -92,6 +92,7 @@ class TestResuming:
         side("resume", assistant, budget)
         assert buy(assistant) == PAID
 
+    @pytest.mark.sample("sides0")
     @pytest.mark.parametrize(
         "sides", [pytest.param((buyer, merchant), marks=pytest.mark.fast), (merchant, buyer)]
     )
@@ -126,6 +127,7 @@ class TestResuming:
         assert merchant("resume", assistant, new) == 200
         assert buy(assistant) == PAID
 
+    @pytest.mark.extended
     def test_a_lifted_pause_does_not_return(self, assistant, budget):
         merchant("suspend", assistant, budget)
         new = grant(remove(assistant, budget))
@@ -162,7 +164,7 @@ def sync(shop, order):
 
 
 class TestAFraudDispute:
-    @pytest.mark.sample("braintree")
+    @pytest.mark.extended
     @pytest.mark.parametrize("handler", PAY_ON_PAGE)
     def test_pauses_the_budget_and_notifies_both_sides(self, assistant, budget, handler):
         shop = assistant.shop
@@ -174,6 +176,7 @@ class TestAFraudDispute:
         assert buy(assistant) == PAUSED
         assert sorted(mail.recipient for mail in notices(shop)) == sorted([EMAIL, manager])
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("handler", ["paypal"])
     def test_is_not_a_dispute_about_delivery(self, assistant, budget):
         dispute_last_order(assistant.shop)
@@ -212,6 +215,7 @@ def warn(shop, stripe):
 
 
 class TestAnEarlyFraudWarning:
+    @pytest.mark.sample("event")
     @pytest.mark.parametrize("source", [pytest.param("event", marks=pytest.mark.fast), "read"])
     def test_pauses_the_budget_and_notifies_both_sides(self, assistant, budget, stripe, source):
         shop = assistant.shop
@@ -240,6 +244,7 @@ class TestAnEarlyFraudWarning:
         assert notices(shop).filter(recipient=EMAIL).count() == 1
         assert buy(assistant) == PAID
 
+    @pytest.mark.extended
     def test_is_not_a_review(self, assistant, budget, stripe):
         order = last_order(assistant.shop)
         stripe.open_review(order.payment_reference)
@@ -249,6 +254,7 @@ class TestAnEarlyFraudWarning:
         assert last_order(assistant.shop).fraud_warning == "review"
         assert buy(assistant) == PAID
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("is_resolved", [False, True])
     def test_from_before_the_upgrade_pauses_it_too(self, assistant, budget, is_resolved):
         shop, order = assistant.shop, last_order(assistant.shop)
@@ -269,7 +275,7 @@ class TestAnEarlyFraudWarning:
 
 
 class TestADeclinedMethod:
-    @pytest.mark.sample("adyen")
+    @pytest.mark.extended
     @pytest.mark.parametrize("handler", ["adyen", "paypal"])
     def test_is_paused_after_three_until_the_buyer_resumes(self, assistant):
         budget = grant(assistant, "decline_later")
@@ -282,6 +288,7 @@ class TestADeclinedMethod:
         assert len(notices(assistant.shop)) == 1
         assert [buy(assistant) for _ in range(2)] == [DECLINED] * 2
 
+    @pytest.mark.extended
     def test_a_success_restarts_the_count(self, assistant):
         consent = Mandate.objects.get(id=grant(assistant, "challenge_later")).consents
         good = Mandate.objects.get(id=grant(Assistant.of(assistant.shop, "b@example.com"))).consents
@@ -319,6 +326,7 @@ class TestADeclinedMethod:
         buyer("resume", assistant, budget)
         assert buy(assistant) == PAUSED
 
+    @pytest.mark.extended
     def test_is_paused_by_a_worker_if_the_process_dies(self, assistant, monkeypatch):
         grant(assistant, "decline_later")
         with monkeypatch.context() as patch:

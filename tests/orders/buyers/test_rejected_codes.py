@@ -33,6 +33,7 @@ def use_up(shop):
     assert shop.complete(open_cart(shop, discount_codes=["HALF"]), new_key()).status == 200
 
 
+@pytest.mark.extended("removed")
 @pytest.mark.fast("corrected")
 @pytest.mark.parametrize(
     ("codes", "total"), [(["HALF"], 1500), ([], 3000)], ids=["corrected", "removed"]
@@ -50,6 +51,7 @@ def test_a_mistyped_code_stops_the_budget_until_it_is_changed(assistant, codes, 
     assert assistant.pay_saved(cart, key)["order"]["amount_total"] == total
 
 
+@pytest.mark.sample("arguments1")
 @pytest.mark.parametrize(
     "arguments", [{"expected_amount_total": 3000}, {"buyer": {"email": EMAIL}}]
 )
@@ -63,6 +65,7 @@ def test_naming_the_total_or_an_email_does_not_accept_the_full_price(assistant, 
     assert "HLAF" in refused["error"]["message"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("end", [expire, use_up])
 def test_a_code_that_ends_after_pricing_stops_the_budget(assistant, end):
     cart = assistant.cart(discount_codes=["HALF"])
@@ -77,6 +80,7 @@ def test_a_code_that_ends_after_pricing_stops_the_budget(assistant, end):
     assert charges(assistant.shop) == before
 
 
+@pytest.mark.extended
 def test_a_code_that_a_store_has_rejected_is_not_paid_while_it_is_down(alone, assistant, woo):
     woo.add_product("CUP", "15.00")
     woo.add_coupon("half", "15.00", minimum_amount="25.00")

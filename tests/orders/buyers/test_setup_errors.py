@@ -29,7 +29,7 @@ def assert_setup_error(shop, budget_id):
     assert notices.filter(payload__operation_id=charge.id).exists()
 
 
-@pytest.mark.sample("adyen-500-body3", "stripe-400-body5", "braintree-200-body6")
+@pytest.mark.sample("braintree-200-body6", "stripe-400-body5")
 @pytest.mark.parametrize(
     ("handler", "status", "body"),
     [
@@ -71,6 +71,7 @@ def test_switching_provider_accounts_is_a_setup_error(assistant, budget, handler
     assert_setup_error(shop, budget)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("handler", ["braintree"])
 def test_a_processors_setup_declines_are_limited(assistant, budget, settings):  # noqa: F811
     settings.SARVEX_AGENT_DECLINE_LIMIT = 4

@@ -85,7 +85,7 @@ def chosen(page):
 
 
 class TestMonthlySpending:
-    @pytest.mark.sample("remove")
+    @pytest.mark.sample("add_again")
     @pytest.mark.parametrize(
         "end", [remove, revoke, reconnect, pytest.param(add_again, marks=pytest.mark.fast)]
     )
@@ -100,6 +100,7 @@ class TestMonthlySpending:
         assert assistant.call("get_mandate", mandate_id=new)["left"] == 1000
         assert '"left">10.00 USD' in account_page(assistant)
 
+    @pytest.mark.extended
     def test_is_shown_before_the_buyer_agrees(self, first, budget):
         remove(first, budget)
 
@@ -110,7 +111,7 @@ class TestMonthlySpending:
 
         assert read_mandate(acme, grant(first))["left"] == 1000
 
-    @pytest.mark.sample("succeed-1000")
+    @pytest.mark.extended
     @pytest.mark.parametrize(("card", "left"), [("succeed", 1000), ("decline_later", 10_000)])
     def test_follows_a_payment_that_was_unknown(self, acme, first, card, left):
         old = grant(first, card)
@@ -123,6 +124,7 @@ class TestMonthlySpending:
         look_up_unknown(acme)
         assert read_mandate(acme, new)["left"] == left
 
+    @pytest.mark.extended
     def test_is_the_same_in_sql(self, acme, first, budget):
         new = grant(remove(first, budget))
 
@@ -135,6 +137,7 @@ class TestMonthlySpending:
                     cursor.execute("SELECT mandate_is_within(%s, %s, %s::bigint[], 0)", arguments)
                     assert cursor.fetchone() == (limit == used,)
 
+    @pytest.mark.extended
     def test_is_not_part_of_the_new_total(self, acme, first, budget):
         new = grant(remove(first, budget))
 
@@ -149,6 +152,7 @@ class TestMonthlySpending:
 
 
 class TestTheMerchantsLimits:
+    @pytest.mark.sample("remove")
     @pytest.mark.parametrize("end", [pytest.param(remove, marks=pytest.mark.fast), add_again])
     def test_carry_over_to_a_new_budget(self, acme, first, budget, end):
         limits = {"max_per_purchase": 2000, "max_per_week": 9900, "approval_above": 500}
@@ -183,6 +187,7 @@ class TestTheMerchantsLimits:
 
 
 class TestASecondAssistant:
+    @pytest.mark.extended
     def test_the_page_offers_to_replace_the_first_budget(self, second, budget):
         cart = second.cart()
         page = second.tab(cart).text
@@ -191,6 +196,7 @@ class TestASecondAssistant:
         assert all(text in page for text in ("Helper (assistant.example)", "100.00", "90.00"))
         assert "Helper" not in second.tab(cart, signed_in=False).text
 
+    @pytest.mark.extended
     def test_both_can_be_kept_through_changes_of_card(self, acme, first, second, budget):
         other = grant(second, replaces="none")
         assert chosen(second.tab(second.cart()).text) == "none"
@@ -204,7 +210,7 @@ class TestASecondAssistant:
             ("active", 1000),
         ]
 
-    @pytest.mark.sample("False")
+    @pytest.mark.extended
     @pytest.mark.parametrize("is_new_client", [False, True])
     def test_both_are_kept_through_a_reconnection(self, acme, first, second, budget, is_new_client):
         other = grant(second, replaces="none")
@@ -226,6 +232,7 @@ class TestASecondAssistant:
         assert [read_mandate(acme, row)["left"] for row in (own, other)] == [1000, 10_000]
         assert read_mandate(acme, own)["status"] == "active"
 
+    @pytest.mark.extended
     def test_can_replace_the_first_later(self, acme, second, budget):
         other = grant(second, replaces="none")
 

@@ -47,6 +47,7 @@ class TestAuthorize:
         (listed,) = card.authorizations()
         assert (listed["seller"], listed["amount_held"]) == ("Rocket Rides", 1200)
 
+    @pytest.mark.extended
     def test_shares_the_limit_with_purchases(self, acme):
         card = new_card(acme, max_per_day=5000)
         assert purchase(acme, card.mandate).status == 200
@@ -132,7 +133,7 @@ class TestAuthorize:
         assert not card.decide(authorization)
         assert (card.spent_and_held, reasons(card)[-1]) == ((600, 400), "mandate_limit_exceeded")
 
-    @pytest.mark.sample("jpy-1 JPY")
+    @pytest.mark.extended
     @pytest.mark.parametrize(("currency", "left"), [("jpy", "1 JPY"), ("kwd", "0.001 KWD")])
     def test_counts_in_the_currencys_minor_unit(self, acme, currency, left):
         card = new_card(acme, currency=currency, max_per_day=1000).remove_backstop()

@@ -27,6 +27,7 @@ def stripe_approves(card, *amounts):
     return [card.issuing.authorize(card.reference, amount)["approved"] for amount in amounts]
 
 
+@pytest.mark.sample("max_per_month")
 @pytest.mark.parametrize("limit", ["max_per_day", "max_per_week", "max_per_month"])
 def test_stripe_enforces_a_period_limit(acme, limit):
     assert stripe_approves(new_card(acme, **{limit: 5000}), 5000, 1) == [True, False]
@@ -115,6 +116,7 @@ def test_follows_raised_lowered_and_removed_limits(acme):
     card.pay(8000)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("fault", ["error_before", "drop_after"])
 def test_a_failed_update_is_retried_soon_and_the_card_keeps_paying(acme, fault):
     card = new_card(acme, max_total=5000)

@@ -42,6 +42,7 @@ def let_writes_time_out(card):
 
 
 class TestOrdinaryChanges:
+    @pytest.mark.extended
     def test_reach_stripe_and_the_merchants_events(self, card):
         steps = [("freeze", "frozen", "inactive"), ("unfreeze", "active", "active")]
         for action, in_sarvex, at_stripe in [*steps, ("close", "closed", "canceled")]:
@@ -112,6 +113,7 @@ class TestStopWhileStripeIsDown:
         run_outbox(card.shop)
         assert card.statuses == ("frozen", "inactive")
 
+    @pytest.mark.extended
     def test_is_sent_again_after_a_lost_request(self, card):
         card.issuing.fault("drop_before", **UPDATE)
         assert status_of(card.post("freeze")) == (202, "indeterminate")
@@ -132,7 +134,7 @@ class TestUnknownOutcome:
         assert status_of(card.post("freeze", key="freeze-1")) == (200, "frozen")
         assert len(card.issuing.requests(method="POST")) == 3
 
-    @pytest.mark.sample("succeeded-active")
+    @pytest.mark.extended
     @pytest.mark.parametrize(("verdict", "status"), [("succeeded", "active"), ("failed", "frozen")])
     def test_is_resolved_by_staff_while_stripe_is_unreadable(self, frozen, verdict, status):
         frozen.issuing.fault("drop_after", **UPDATE)
@@ -155,6 +157,7 @@ class TestUnknownOutcome:
 
 
 class TestUnfreeze:
+    @pytest.mark.extended
     def test_leaves_the_card_frozen_if_it_was_not_sent(self, frozen):
         frozen.issuing.fault("rate_limited", **UPDATE)
 
@@ -230,6 +233,7 @@ class TestMandate:
 
         assert self.change(frozen, "resume") == ("frozen", "frozen", "inactive")
 
+    @pytest.mark.extended
     def test_resumes_no_card_that_was_frozen_during_the_suspension(self, card):
         self.change(card, "suspend")
         card.post("freeze")

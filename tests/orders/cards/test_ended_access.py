@@ -87,6 +87,7 @@ def test_revoking_all_keys_at_once_freezes_it(acme):
     assert not pays(card)
 
 
+@pytest.mark.sample("--disable")
 @pytest.mark.parametrize("ending", ["--disable", "--remove", "--authentication=api_key"])
 def test_a_platform_that_needs_no_key_keeps_it_until_it_is_cut_off(acme, ending):
     prefix, card = new_prefix(acme), new_card(acme, agent="bot")
@@ -107,6 +108,7 @@ def test_adding_a_platform_before_its_key_freezes_nothing(acme):
     assert pays(card)
 
 
+@pytest.mark.extended
 @pytest.mark.usefixtures("alone")
 def test_an_upgrade_freezes_the_cards_of_agents_that_were_cut_off(acme):
     names = ("revoked", "rotated", "signing", "disabled", "suspended", "issued-later")

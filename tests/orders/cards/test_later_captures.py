@@ -22,7 +22,7 @@ def paid_yesterday(card, amount):
         return card.pay(amount)
 
 
-@pytest.mark.sample("4800-4500-True")
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("captured", "today", "is_active"), [(4800, 4500, True), (5500, 100, False)]
 )

@@ -82,6 +82,7 @@ class TestApproval:
         assert (card.spent_and_held, card.authorizations()[0]["status"]) == (amounts, status)
         assert card.read()["status"] == "active"
 
+    @pytest.mark.extended
     def test_spreads_a_capture_over_its_increments(self, card):
         authorization = card.pay(1000)
         card.issuing.increment(authorization, 500)
@@ -152,6 +153,7 @@ class TestApproval:
 
         assert synced(card) == (1000, 0)
 
+    @pytest.mark.extended
     def test_is_captured_after_the_mandate_was_revoked(self, card):
         authorization = card.pay(1000)
         stop = change_mandate(card.shop, card.mandate, "revoke").json()
@@ -162,6 +164,7 @@ class TestApproval:
 
         assert (synced(card), payments(card)) == ((1000, 0), [("succeeded", 1000, False)])
 
+    @pytest.mark.extended
     def test_ignores_a_read_that_a_newer_one_overtook(self, card, monkeypatch):
         authorization, read = card.pay(1000), StripeIssuer.read_authorization
 
@@ -222,6 +225,7 @@ def expired(card, amount):
     return authorization
 
 
+@pytest.mark.extended
 class TestExpiredAuthorization:
     def test_keeps_its_hold_for_a_late_capture(self, card):
         hotel = expired(card, 5000)
@@ -231,7 +235,6 @@ class TestExpiredAuthorization:
 
         assert (synced(card), card.read()["status"]) == ((5000, 0), "active")
 
-    @pytest.mark.sample("1000-active")
     @pytest.mark.parametrize(("meanwhile", "status"), [(1000, "active"), (1001, "frozen")])
     def test_is_released_after_31_days_and_can_still_be_captured(self, card, meanwhile, status):
         hotel = expired(card, 4000)
@@ -341,6 +344,7 @@ class TestUnapprovedSpending:
 
         assert (card.spent_and_held, payments(card)) == ((0, 4000), [("succeeded", 4000, True)])
 
+    @pytest.mark.extended
     def test_is_released_if_it_is_reversed(self, card):
         authorization = approved_on_timeout(card)
         synced(card)
@@ -349,6 +353,7 @@ class TestUnapprovedSpending:
 
         assert synced(card) == (0, 0)
 
+    @pytest.mark.extended
     def test_grows_with_a_later_capture(self, card):
         authorization = approved_on_timeout(card)
         synced(card)
@@ -381,6 +386,7 @@ class TestUnapprovedSpending:
 
 
 class TestRefund:
+    @pytest.mark.sample("False-1000")
     @pytest.mark.parametrize(
         ("restores", "spent"), [pytest.param(False, 1000, marks=pytest.mark.fast), (True, 700)]
     )
@@ -393,6 +399,7 @@ class TestRefund:
 
         assert (synced(card), reconcile(card), synced(card)) == ((spent, 0), [], (spent, 0))
 
+    @pytest.mark.extended
     def test_adds_to_an_earlier_refund_of_the_purchase(self, acme):
         card = new_card(acme, refunds_restore=True)
         card.issuing.capture(card.pay(1000))
@@ -403,6 +410,7 @@ class TestRefund:
 
         assert synced(card) == (500, 0)
 
+    @pytest.mark.extended
     def test_counts_if_its_event_overtakes_the_captures(self, acme):
         card = new_card(acme, refunds_restore=True)
         card.issuing.capture(card.pay(1000))
@@ -413,6 +421,7 @@ class TestRefund:
 
         assert card.spent_and_held == (700, 0)
 
+    @pytest.mark.extended
     def test_never_restores_more_than_the_card_spent(self, acme):
         card = new_card(acme, refunds_restore=True)
         card.issuing.capture(card.pay(1000))

@@ -48,7 +48,7 @@ def test_outlasts_every_change_of_the_mandate(card):
     assert daily == [1000, 2000, 2000, 2000]
 
 
-@pytest.mark.sample("edit0-3000")
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("edit", "expected"),
     [

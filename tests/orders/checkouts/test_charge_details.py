@@ -64,6 +64,7 @@ class TestProviderCustomers:
         assert message in response.json()["errors"]["provider_customers"][0]
 
 
+@pytest.mark.sample("Fraudulent-fraudulent")
 @pytest.mark.parametrize(
     ("card", "code"),
     [("StolenCard", "stolen_card"), ("LostCard", "lost_card"), ("Fraudulent", "fraudulent")],

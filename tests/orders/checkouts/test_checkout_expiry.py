@@ -72,6 +72,7 @@ class TestAChargeAcceptedBeforeExpiry:
 
         assert_paid_once(acme, stripe, checkout)
 
+    @pytest.mark.extended
     def test_gets_its_order_if_it_succeeds_after_being_marked_failed(self, acme, stripe):
         checkout, key, _ = make_late_charge(acme, stripe)
         expire(checkout)

@@ -78,6 +78,7 @@ def test_a_payment_in_progress_holds_the_use(acme):
     assert create_cart(acme, discount_codes=["ONCE"]).json()["discounts"] == []
 
 
+@pytest.mark.sample("actions0-1")
 @pytest.mark.parametrize(
     ("actions", "uses"), [([], 1), (["void"], 0), (["capture"], 1), (["capture", "refund"], 0)]
 )

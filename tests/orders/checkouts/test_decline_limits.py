@@ -39,6 +39,7 @@ def end_backoff(checkout_id):
 
 
 class TestCheckoutLimit:
+    @pytest.mark.extended
     def test_stops_the_eleventh_card_and_leaves_its_key_free(self, acme):
         checkout = acme.checkout()
         declines = [acme.complete(checkout, f"card-{n}", DECLINED) for n in range(10)]

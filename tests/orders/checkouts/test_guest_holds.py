@@ -57,6 +57,7 @@ def test_concurrent_guests_hold_at_most_half(acme):
     assert sum("Try again later" in result["error"] for result in results) == 3
 
 
+@pytest.mark.sample("6-2-2")
 @pytest.mark.parametrize(("stock", "first", "second"), [(20, 10, 1), (6, 2, 2), (40, 12, 10)])
 def test_a_pending_challenge_does_not_block_other_guests_at_low_stock(acme, stock, first, second):
     add_product(acme, stock=stock)
@@ -64,6 +65,7 @@ def test_a_pending_challenge_does_not_block_other_guests_at_low_stock(acme, stoc
     assert (error_of(acme, first), error_of(acme, second, ip="192.0.2.2")) == ("", "")
 
 
+@pytest.mark.extended
 def test_ordinary_guests_buy_up_to_the_last_unit(acme):
     add_product(acme, stock=21)
 
@@ -87,6 +89,7 @@ def test_guests_hold_at_most_half_of_a_codes_uses(acme):
     assert "the code TEN" in error_of(acme, 1, ip="192.0.2.2", discount_codes=["TEN"])
 
 
+@pytest.mark.extended
 def test_a_guest_who_signs_in_is_not_limited_or_counted(acme, monkeypatch):
     monkeypatch.setattr(settings, "SENDS_MAIL", True)
     add_product(acme, stock=499)

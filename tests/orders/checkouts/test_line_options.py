@@ -49,7 +49,7 @@ def test_the_order_keeps_the_options_that_were_bought(acme, checkout_id):
     assert placed_order(order_id, base_url="").quote.lines[0].title == TITLE
 
 
-@pytest.mark.slow
+@pytest.mark.extended
 def test_pages_documents_and_forms_show_them(acme, checkout_id):
     tab = Tab(acme, checkout_id)
     assert TITLE.encode() in tab.send("GET", tab.link).content

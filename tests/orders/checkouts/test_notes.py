@@ -131,6 +131,7 @@ class TestChanges:
 
 @pytest.mark.slow
 class TestCopies:
+    @pytest.mark.extended
     def test_it_moves_with_the_items_to_a_guest_cart(self, acme, assistant):  # noqa: F811
         cart = assistant.cart(note="First")
         tab = Tab(acme, cart, assistant.connection.actor)
@@ -139,6 +140,7 @@ class TestCopies:
         assert NOTE in tab.go(*offer_of(tab))
         assert note_of(cart) == ""
 
+    @pytest.mark.extended("True")
     @pytest.mark.parametrize("is_in_backup", [True, False])
     def test_it_returns_after_a_restore(self, shop, is_in_backup):
         backup = Backup()

@@ -20,6 +20,7 @@ def orphan(acme):
     return checkout, key, order
 
 
+@pytest.mark.extended
 def test_an_assistant_does_not_repeat_a_purchase_that_a_restore_lost(acme):
     assistant = Assistant.of(stocked(acme))
     lose_purchase(assistant.complete(assistant.cart(), "first")["checkout_id"])
@@ -38,6 +39,7 @@ class TestRecovery:
         assert purchase_of(responses[0]) == (order["order_id"], order["payment"]["reference"])
         assert len(stripe.requests(account=acme.account, method="POST")) == 1
 
+    @pytest.mark.extended
     def test_is_not_part_of_the_merchants_other_purchases(self, acme, stripe, orphan, monkeypatch):
         monkeypatch.setattr(RecoveringCharge, "read", lambda *_: pytest.fail("recovery ran"))
 

@@ -192,6 +192,7 @@ class TestWriting:
         assert len(store.received("order.create")) >= 4
         assert Store.objects.get(merchant=acme.id).failures == 1
 
+    @pytest.mark.extended
     def test_is_not_repeated_for_a_deleted_order_that_has_shipped(self, acme, store):
         order_id = acme.complete(open_cart(acme, **HOME), new_key()).json()["order_id"]
         acme.order_action(order_id, "ship")

@@ -106,6 +106,7 @@ class TestABudget:
         assert not assistant.tab(last["id"], saved=True).pay()["error"]
         assert (charges(acme, 2000), held(acme)) == (3, 0)
 
+    @pytest.mark.extended
     def test_counts_a_repeat_for_a_day_even_if_the_first_order_is_older(
         self, acme, assistant, cart
     ):
@@ -118,6 +119,7 @@ class TestABudget:
 
         assert [*map(outcome, results)] == ["buyer_required", "completed"]
 
+    @pytest.mark.extended
     def test_that_an_earlier_release_recorded_has_the_same_limit(self, acme, assistant, cart):
         with connection.cursor() as cursor:
             statement = "UPDATE orders_consent SET limits_repeats = false WHERE connection_id = %s"
@@ -138,6 +140,7 @@ class TestABudget:
             assert len(set(re.findall(r"(\d\d:\d\d) UTC: The (?:coffee|sugar)\.", text))) == 2
             assert "remove them" in text
 
+    @pytest.mark.sample("added")
     @pytest.mark.fast("added")
     @pytest.mark.parametrize(
         ("first", "second"),
@@ -255,6 +258,7 @@ class TestAGuest:
 
         assert charges(acme) == 1
 
+    @pytest.mark.extended
     def test_is_asked_about_one_shared_item(self, acme):
         first, second = shared_item_links(acme, 2)
         first.pay(first.card())
@@ -273,6 +277,7 @@ class TestAGuest:
 
         assert len(acme.orders()) == 1
 
+    @pytest.mark.extended
     def test_is_asked_after_signing_in_anywhere(self, acme):
         first = guest_tab(stocked(acme))
         first.pay(first.card())
@@ -287,6 +292,7 @@ class TestAGuest:
         acme.order_action(acme.orders()[0]["order_id"], "shipping", {"shipping_address": OFFICE})
         assert held(acme) == 2
 
+    @pytest.mark.extended
     def test_keeps_the_answer_when_paypal_returns_in_another_browser(self, stripe):
         shop = stocked(open_shop("acme", handlers=("paypal",)))
         first = guest_tab(shop)
@@ -317,6 +323,7 @@ class TestWhereRepeatsAreAllowed:
 
         assert "another buyer" in text  # these carts have no email
 
+    @pytest.mark.sample("mcp")
     @pytest.mark.parametrize("protocol", ["rest", "mcp"])
     def test_a_typed_email_reveals_nothing(self, acme, protocol):
         agent = ENTRY_POINTS[protocol](stocked(acme))
@@ -349,6 +356,7 @@ class TestWhereRepeatsAreAllowed:
         order = Order.objects.get(id=stale.json()["order_id"])
         assert [hold.code for hold in holds_of(order)] == ["likely_duplicate"]
 
+    @pytest.mark.extended
     def test_gifts_are_held_only_if_their_address_repeats(self, acme, monkeypatch):
         monkeypatch.setattr(matching_orders, "MAX_NEIGHBOURS", 1)
 

@@ -69,6 +69,7 @@ def age_orders(shop, **age):
 
 
 class TestAnAssistant:
+    @pytest.mark.sample("False")
     @pytest.mark.parametrize("signed_in", [True, pytest.param(False, marks=pytest.mark.fast)])
     def test_does_not_repeat_a_purchase_paid_by_link(self, acme, assistant, signed_in):
         first = assistant.cart()
@@ -82,6 +83,7 @@ class TestAnAssistant:
             assistant.pay_saved(checkout_id, repeat_of=first)
         assert charges(acme) == 2
 
+    @pytest.mark.extended
     def test_is_blocked_while_the_buyer_authenticates(self, acme, assistant):
         tab = assistant.tab(assistant.cart())
         tab.pay(tab.card("challenge"))
@@ -133,7 +135,7 @@ class TestAnAssistant:
 
 
 class TestThePage:
-    @pytest.mark.sample("adyen")
+    @pytest.mark.extended
     @pytest.mark.parametrize("handler", PAY_ON_PAGE)
     def test_needs_buy_again_after_the_budget_paid(self, handler, stripe):
         shop = stocked(open_shop("acme", handlers=(handler,)))
@@ -150,6 +152,7 @@ class TestThePage:
         assert not PAY_ON_PAGE[handler](tab, "succeed")["error"]
         assert len(shop.operations()) == before + 1
 
+    @pytest.mark.extended
     def test_names_the_order_only_to_the_signed_in_buyer(self, acme, assistant):
         paid = assistant.pay_saved(assistant.cart())["checkout_id"]
         other = Assistant.of(acme, host="other.example")
@@ -184,6 +187,7 @@ class TestAnEarlierPurchase:
         for other in (items(MUG=2), items(MUG=1, TEA=2)):
             assert outcome(assistant.complete(cart(other), new_key())) == "completed"
 
+    @pytest.mark.extended
     def test_counts_for_a_day_unless_it_is_fully_refunded(self, acme, assistant):
         def buy():
             return assistant.pay_saved(assistant.cart())
@@ -237,6 +241,7 @@ def test_a_platform_can_reorder_at_a_shop_without_a_payment_page(acme, protocol)
     assert (pay(third, repeats=earlier).code, charges(acme, 1500)) == (REPEAT, 2)
 
 
+@pytest.mark.sample("ucp")
 @pytest.mark.parametrize("protocol", ["ucp", "acp"])
 def test_a_platform_confirms_the_items_of_a_moved_cart(acme, protocol):
     open_to_guests(stocked(acme))
@@ -298,6 +303,7 @@ class TestApiKeys:
         Merchant.objects.filter(id=acme.id).update(is_live=True)
         assert "repeat_of" not in create_cart(acme, buyer=BUYER).json()
 
+    @pytest.mark.extended
     def test_merchant_keys_distinguish_orders_by_number(self, acme):
         def warns(**fields):
             cart = acme.checkout(buyer=BUYER, **fields)
@@ -333,7 +339,7 @@ class TestApiKeys:
 
         assert sorted(response.status for response in responses) == [200] + [409] * 7
 
-    @pytest.mark.sample("rest")
+    @pytest.mark.extended
     @pytest.mark.parametrize("protocol", ENTRY_POINTS)
     def test_get_a_link_on_which_the_buyer_can_buy_again(self, acme, protocol):
         agent = ENTRY_POINTS[protocol](acme)
@@ -349,6 +355,7 @@ class TestApiKeys:
         tab.pay(tab.card())
         assert charges(acme, 1500) == 2
 
+    @pytest.mark.extended
     def test_ignore_an_email_that_was_typed_on_the_page(self, acme):
         def pay_as_stranger():
             tab = Tab(acme, open_cart(acme, items(MUG=2), buyer={"email": "eve@example.com"}))
@@ -362,6 +369,7 @@ class TestApiKeys:
 
         assert charges(acme) == 3
 
+    @pytest.mark.extended
     def test_vouch_for_a_typed_email_by_paying_for_its_cart(self, acme):
         def buy():
             Tab(acme, cart := open_cart(acme, items(MUG=2))).submit(email=EMAIL, **ADDRESS)

@@ -41,6 +41,7 @@ def test_an_accepted_cancellation_returns_the_use(acme, percent_off):
     assert times_used(acme, code) == 0
 
 
+@pytest.mark.extended
 def test_the_cancel_form_returns_the_use(acme):
     code = add_code(acme)
 
@@ -49,6 +50,7 @@ def test_the_cancel_form_returns_the_use(acme):
     assert times_used(acme, code) == 0
 
 
+@pytest.mark.extended
 def test_a_dashboard_refund_returns_only_its_own_use(acme, stripe):
     code = add_code(acme, max_uses=2)
     order_id, _ = buy(acme), buy(acme)

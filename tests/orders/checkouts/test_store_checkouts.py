@@ -380,6 +380,7 @@ class TestAfterARestore:
 
         assert acme.complete(checkout, new_key()).json()["code"] == "service_unavailable"
 
+    @pytest.mark.sample("True-True")
     @pytest.mark.parametrize("is_reconciled", [True, False])
     @pytest.mark.parametrize("was_changed", [True, False])
     def test_a_lost_payment_buys_only_the_cart_it_was_for(

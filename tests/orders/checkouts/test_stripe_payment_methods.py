@@ -35,6 +35,7 @@ def new_payment(shop, stripe, kind):
 
 
 class TestPaymentMethod:
+    @pytest.mark.extended("False-card", "False-link", "True-google_pay", "True-link", "True-shared")
     @pytest.mark.parametrize("kind", [*SINGLE_USE, "saved"])
     @pytest.mark.parametrize("is_response_lost", [False, True])
     def test_buys_once(self, acme, stripe, kind, is_response_lost):
@@ -49,6 +50,7 @@ class TestPaymentMethod:
         assert (first.status, retry.status) == (202 if is_response_lost else 200, 200), first
         assert (len(acme.orders()), stripe.summary(acme.account).charges) == (1, 1)
 
+    @pytest.mark.sample("shared")
     @pytest.mark.parametrize("kind", SINGLE_USE)
     def test_that_was_used_is_unusable(self, acme, stripe, kind):
         payment, _ = new_payment(acme, stripe, kind)
@@ -111,6 +113,7 @@ class TestMisconfiguration:
         assert "provider_customers" in self.cause(acme, acme.complete(checkout, new_key()))
 
 
+@pytest.mark.extended
 def test_the_released_remainder_does_not_refund_the_order(acme, stripe):
     stripe.configure_account(acme.account, legacy_partial_capture=True)
     order = acme.bought(capture="manual")
@@ -128,6 +131,7 @@ def test_a_thin_event_asks_for_snapshot_events(acme):
     assert "snapshot events" in problem(acme.post_event(event), "invalid_request")["detail"]
 
 
+@pytest.mark.sample("eur")
 @pytest.mark.parametrize("currency", ["idr", "cop", "inr", "eur"])
 def test_a_card_pays_twelve_digits_in_each_currency(acme, currency):
     maximum = 10**12 - 1

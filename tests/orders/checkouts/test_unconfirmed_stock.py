@@ -25,6 +25,7 @@ def cart(acme, store):
     return open_cart(acme, items(MUG=1, POSTER=1), **HOME)
 
 
+@pytest.mark.sample("rest")
 @pytest.mark.parametrize(
     "protocol", [pytest.param("rest", marks=pytest.mark.fast), "mcp", "ucp", "acp"]
 )
@@ -41,6 +42,7 @@ def test_an_outage_charges_nothing_and_the_key_can_retry(acme, stripe, store, ca
     assert stripe.summary(acme.account).charges == 1
 
 
+@pytest.mark.extended
 def test_the_payment_page_can_retry(acme, stripe, store, cart):
     add_public_keys(acme)
     tab, key = Tab(acme, cart), new_key()

@@ -96,6 +96,7 @@ def test_deletes_the_carts_of_a_release_only_on_request(guest):
     assert not rows.exists()
 
 
+@pytest.mark.sample("decline")
 @pytest.mark.parametrize("outcome", ["succeed", pytest.param("decline", marks=pytest.mark.fast)])
 def test_keeps_a_cart_with_a_payment_attempt(acme, guest, outcome):
     cart = new_cart(guest)

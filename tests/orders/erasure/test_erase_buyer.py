@@ -94,6 +94,7 @@ class TestSelection:
         named = CheckoutSession.objects.filter(merchant=acme.id).exclude(buyer={})
         assert [checkout.orders.get().id for checkout in named] == [kept_id]
 
+    @pytest.mark.extended
     def test_keeps_the_details_of_the_other_person_who_paid(self, acme, email):
         checkout_id = acme.checkout(buyer={"email": email}, shipping_address=ADDRESS)
         payer = {"email": "bo@example.com", "name": "Bo"}
@@ -163,6 +164,7 @@ class TestRunning:
 
         assert places(everything(), [email]) == set()
 
+    @pytest.mark.extended
     def test_leaves_orders_refundable_at_the_other_providers(self, stripe, email):
         shop = open_shop("acme", handlers=("paypal", "adyen", "braintree", "shop_pay"))
         orders = {name: shop.buy(handler=name, buyer={"email": email}) for name in shop.handlers}
@@ -225,7 +227,7 @@ class TestPreconditions:
         erase(acme.id, "--email", email, "--yes", "--force")
         assert acme.order_action(authorised, "capture").json()["order"]["buyer"] == {}
 
-    @pytest.mark.sample("shipping0")
+    @pytest.mark.extended
     @pytest.mark.parametrize(
         "shipping", [{"shipping_address": ADDRESS}, {"shipping_address": None}]
     )
@@ -246,6 +248,7 @@ class TestPreconditions:
                 assert verdict.verdict == "cannot_tell"
                 assert verdict.sentence.startswith("Sarvex cannot tell")
 
+    @pytest.mark.extended
     def test_erases_an_intended_repeat_and_keeps_the_decision(self, acme, email):
         pair = [acme.bought(buyer={"email": email}, shipping_address=None) for _ in range(2)]
         checkouts = sorted(acme.order(order_id)["checkout_session_id"] for order_id in pair)

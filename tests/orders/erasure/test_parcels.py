@@ -14,6 +14,7 @@ pytestmark = pytest.mark.slow
 LINK = "https://carrier.example/track?postcode=SW1A1AA&parcel="
 
 
+@pytest.mark.extended
 def test_a_parcel_keeps_its_tracking_number_and_loses_its_link(acme):
     order_id = buy_items(acme)
     acme.order_action(order_id, "ship", {"tracking_number": "77", "tracking_url": f"{LINK}76"})

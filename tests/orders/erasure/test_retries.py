@@ -32,6 +32,7 @@ def test_a_racing_retry_does_not_bring_the_buyer_back(acme, monkeypatch):
     assert EMAIL not in retry.content.decode()
 
 
+@pytest.mark.sample("pm_card_chargeDeclined")
 @pytest.mark.slow
 @pytest.mark.parametrize("card", ["pm_card_visa", "pm_card_chargeDeclined"])
 def test_a_racing_completion_does_not_store_the_buyer(acme, monkeypatch, card):

@@ -43,6 +43,7 @@ def logged_notes(shop):
     return [entry["error_message"] for entry in entries.json()["data"]]
 
 
+@pytest.mark.sample("resolve")
 @pytest.mark.parametrize(
     "decide", [pytest.param(resolve, marks=pytest.mark.fast), confirm, close_a_finding]
 )

@@ -58,6 +58,7 @@ def test_a_namesakes_order_and_cart_stay(acme):
     assert "name" not in checkouts[unpaid].shipping_address
 
 
+@pytest.mark.sample("admin")
 @in_both_uis
 def test_a_purchases_page_erases_it(acme, manager, ui):
     checkout_id, user = link_for(manager, "Ilmari Vantongeren"), sign_in_to(ui, acme).session

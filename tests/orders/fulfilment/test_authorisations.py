@@ -31,7 +31,7 @@ class TestAnAuthorisation:
         assert second.json()["order_id"] != first["order_id"]
         assert acme.complete(checkout, new_key()).json()["order_id"] == second.json()["order_id"]
 
-    @pytest.mark.slow
+    @pytest.mark.extended
     def test_dashboard_capture_is_synced(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought(capture="manual")
         captured = stripe_client(acme, stripe).v1.payment_intents.capture(

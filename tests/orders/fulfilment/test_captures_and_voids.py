@@ -34,6 +34,7 @@ class TestACapture:
         assert acme.get(f"/checkout/{checkout}").json()["status"] == "open"
         assert acme.complete(checkout, new_key()).status == 200
 
+    @pytest.mark.extended
     def test_succeeds_if_the_payment_is_already_captured(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -46,6 +47,7 @@ class TestACapture:
 
 
 class TestAVoid:
+    @pytest.mark.extended
     def test_reports_an_external_capture_and_refunds_nothing(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

@@ -25,6 +25,7 @@ def disputed_order(shop, stripe, amount, status="lost"):
     return order_id
 
 
+@pytest.mark.extended
 class TestRefundingTheUndisputedAmount:
     def test_is_limited_to_the_undisputed_amount(self, acme, stripe):
         order_id = disputed_order(acme, stripe, 3000)
@@ -53,6 +54,7 @@ class TestRefundingTheUndisputedAmount:
 
 
 class TestShipping:
+    @pytest.mark.extended
     @pytest.mark.parametrize("status", ["lost", "under_review"])
     @pytest.mark.parametrize("override", ["despite_dispute", "despite_refund"])
     def test_needs_an_override_after_a_full_dispute(self, acme, stripe, status, override):

@@ -43,6 +43,7 @@ def parcels(shop, order_id):
     return [parcel["line_items"] for parcel in shop.order(order_id)["shipments"]]
 
 
+@pytest.mark.sample("declined")
 @pytest.mark.parametrize("scenario", SCENARIOS)
 def test_the_beans_stay_in_the_queue_and_ship_in_a_batch(acme, stripe, scenario):
     order_id, manager = fail_refund(acme, stripe, scenario), member_of(acme, "manager")
@@ -92,6 +93,7 @@ def test_the_form_asks_before_it_ships_the_mugs(acme, stripe):
     assert overrides(acme, order_id) == [["refund_failed"]]
 
 
+@pytest.mark.sample("1800-holds0")
 @pytest.mark.parametrize(("amount", "holds"), [(1800, ["refund_failed"]), (500, [])])
 def test_a_failed_amount_holds_if_it_could_be_for_an_item(acme, stripe, amount, holds):
     order_id = acme.bought(**BEANS_AND_MUGS)

@@ -39,6 +39,7 @@ def refund(shop, order_id, items, **fields):
 
 
 class TestExchange:
+    @pytest.mark.sample("after")
     @pytest.mark.parametrize(
         "way", [pytest.param("page", marks=pytest.mark.fast), "rest", "before", "after"]
     )
@@ -75,6 +76,7 @@ class TestExchange:
         assert "1 × Tee-L" in buyer_page(Client(), order_id)
         assert "1 × Tee-L" in placed_order(order_id, base_url="").shipments[1].description
 
+    @pytest.mark.extended
     def test_leaves_the_rest_of_a_return_to_refund(self, acme):
         order_id = buy(acme, ships=True)
         request = requested(acme, order_id, 0, 1, 1)
@@ -83,6 +85,7 @@ class TestExchange:
 
         assert decide(acme, request, "accept").json()["amount"] == 910
 
+    @pytest.mark.extended
     def test_is_followed_by_the_new_size_when_it_is_sent_again_or_returned(self, acme):
         order_id = buy(acme, ships=True)
         replace(acme, order_id, line(TEE, sku="TEE-L"), restock=True)
@@ -118,6 +121,7 @@ class TestExchange:
         assert "Enter how many to exchange" in page
         assert sold(acme) == AS_ORDERED
 
+    @pytest.mark.sample("fields0-missing0")
     @pytest.mark.parametrize(("fields", "missing"), [({}, {"TEE-M": 1}), ({"restock": True}, {})])
     def test_does_not_restock_a_lost_unit_by_default(self, acme, fields, missing):
         order_id = buy(acme, ships=True)
@@ -132,6 +136,7 @@ class TestExchange:
         replace(acme, order_id, line(TEE, sku="TEE-M"), parcel=3)
         assert "TEE-L" not in sold(acme)
 
+    @pytest.mark.extended
     def test_honours_the_price_that_was_paid(self, acme):
         order_id = buy(acme, ships=True)
         Product.objects.filter(merchant=acme.id, sku="TEE-M").update(unit_amount=1500)
@@ -164,6 +169,7 @@ class TestAnUnclearRestock:
         replace(acme, order_id, line(MUG, sku="CUP"))
         return order_id
 
+    @pytest.mark.sample("assign")
     @pytest.mark.parametrize("way", ["refund", "accept", "assign"])
     def test_needs_a_confirmation_in_the_api(self, acme, order_id, way):
         fields = {"restock": True} | ({} if way == "assign" else {"despite_replacement": True})
@@ -193,6 +199,7 @@ class TestAnUnclearRestock:
 
         assert response.json()["confirm_with"] == self.CONFIRMATION | {"despite_replacement": True}
 
+    @pytest.mark.extended
     def test_is_avoided_by_naming_the_unit_afterwards(self, acme, order_id):
         refund(acme, order_id, line(MUG), restock=False, despite_replacement=True)
 
@@ -205,6 +212,7 @@ class TestAnUnclearRestock:
 
         assert sold(acme) == {"TEE-M": 1}
 
+    @pytest.mark.extended
     def test_is_confirmed_by_the_forms_checkbox(self, acme, order_id):
         fields = {"returned_1": "1", "restock_returned": "on", "despite_replacement": "on"}
         form = member_of(acme, "manager").opens(f"/orders/{order_id}/refund", **fields)
@@ -215,6 +223,7 @@ class TestAnUnclearRestock:
 
 
 class TestItemsThatCameBack:
+    @pytest.mark.sample("rest")
     @pytest.mark.parametrize("way", [pytest.param("rest", marks=pytest.mark.fast), "page"])
     def test_are_deducted_once_if_they_are_sent_again(self, acme, way):
         order_id = buy(acme, ships=True)
@@ -233,6 +242,7 @@ class TestItemsThatCameBack:
         refund(acme, order_id, EVERYTHING, despite_replacement=True)
         assert sold(acme) == {}
 
+    @pytest.mark.extended
     def test_are_not_restocked_again_by_their_refund(self, acme):
         order_id = buy(acme, mugs=2, ships=True)
         restock(acme, order_id, line(MUG))
@@ -243,6 +253,7 @@ class TestItemsThatCameBack:
         assert "MUG" not in sold(acme)
         assert restock(acme, order_id, line(MUG)).status == 409
 
+    @pytest.mark.extended
     def test_are_not_restocked_again_by_the_form_after_a_lost_parcel(self, acme):
         order_id, manager = buy(acme, ships=True), member_of(acme, "manager")
         replace(acme, order_id, line(MUG))
@@ -254,6 +265,7 @@ class TestItemsThatCameBack:
         assert "cannot tell which unit of Mug" in page
         assert "Nothing is restocked." in page
 
+    @pytest.mark.extended
     def test_are_restocked_by_the_form_if_they_come_back_a_second_time(self, acme):
         order_id = buy(acme, ships=True)
         replace(acme, order_id, line(MUG), restock=True)
@@ -264,6 +276,7 @@ class TestItemsThatCameBack:
         manager.do(path, restock_returned="on", despite_replacement="on")
         assert "MUG" not in sold(acme)
 
+    @pytest.mark.extended
     def test_leave_out_a_unit_that_was_refunded_as_missing(self, acme):
         order_id = buy(acme)
         acme.order_action(order_id, "refund", {"line_items": line(MUG)})
@@ -273,6 +286,7 @@ class TestItemsThatCameBack:
 
         assert sold(acme) == {"MUG": 1, "TEE-M": 1}
 
+    @pytest.mark.extended
     def test_can_follow_a_refund_that_did_not_restock(self, acme):
         order_id = buy(acme, ships=True)
         acme.order_action(order_id, "refund", {})
@@ -290,6 +304,7 @@ class TestItemsThatCameBack:
 
 
 class TestAnUnshippedOrder:
+    @pytest.mark.sample("rest-cash")
     @pytest.mark.parametrize(
         "cause", [pytest.param("dispute", marks=pytest.mark.fast), "refund", "cash"]
     )
@@ -322,6 +337,7 @@ class TestAnUnshippedOrder:
         assert acme.order_action(order_id, "ship", despite).status == 409
         assert restock(acme, order_id, line(MUG)).status == 409
 
+    @pytest.mark.extended
     def test_gives_up_only_the_units_that_were_refunded(self, acme):
         order_id = buy(acme)
         acme.order_action(order_id, "refund", {"amount": 910})
@@ -333,6 +349,7 @@ class TestAnUnshippedOrder:
         assert restock(acme, order_id, line(BOOK)).status == 409
         assert sold(acme) == {"BOOK": 1, "TEE-M": 1}
 
+    @pytest.mark.sample("4470-missing1")
     @pytest.mark.parametrize(("amount", "missing"), [(2490, AS_ORDERED), (4470, {"TEE-M": 1})])
     def test_is_filled_in_only_if_the_refund_was_not_just_for_a_parcel(self, acme, amount, missing):
         order_id = buy(acme)
@@ -343,6 +360,7 @@ class TestAnUnshippedOrder:
 
         assert sold(acme) == missing
 
+    @pytest.mark.extended
     def test_is_not_filled_in_after_a_refund_of_a_parcel_and_its_shipping(self, acme):
         buy(acme)
         express = add(acme, "shipping-options", name="Express", amount=990)
@@ -363,6 +381,7 @@ class TestAnUnshippedOrder:
 
         assert sold(acme) == {"BOOK": 1, "MUG": 1}
 
+    @pytest.mark.extended
     def test_gives_up_no_unit_for_goodwill(self, acme):
         order_id = buy(acme)
         acme.order_action(order_id, "refund", {"amount": 1000})
@@ -371,12 +390,14 @@ class TestAnUnshippedOrder:
         assert restock(acme, order_id, line(MUG)).status == 409
         assert "Close and restock" not in member_of(acme, "manager").see(f"/orders/{order_id}")
 
+    @pytest.mark.extended
     def test_keeps_its_stock_while_a_refund_can_still_fail(self, acme):
         order_id = buy(acme, "pm_card_pendingRefund")
         acme.order_action(order_id, "refund", {"amount": 4470})
 
         assert restock(acme, order_id, EVERYTHING).status == 409
 
+    @pytest.mark.extended
     def test_restocks_units_that_a_refund_took_off(self, acme):
         order_id = buy(acme)
         acme.order_action(order_id, "refund", {"line_items": line(MUG)})

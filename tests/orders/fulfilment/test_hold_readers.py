@@ -21,6 +21,7 @@ from tests.support.providers.modes import go_live
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.extended
 def test_the_back_office_status_names_any_hold(acme):
     order_id = acme.bought(**BEANS_AND_MUGS)
     requested(acme, order_id)
@@ -44,6 +45,7 @@ def test_a_dispute_of_an_unknown_amount_stops_the_api_whatever_its_text(acme):
         reject_if_held(order, [replace(hold, detail="Reworded.")], despite=())
 
 
+@pytest.mark.extended
 def test_going_live_announces_the_hold_of_open_test_orders(acme):
     order_id, shipped = acme.bought(), acme.bought()
     acme.order_action(shipped, "ship")

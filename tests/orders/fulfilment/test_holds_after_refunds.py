@@ -18,6 +18,7 @@ def fail_refund_of_everything(shop, stripe):
     return order_id
 
 
+@pytest.mark.extended
 def test_an_assignment_returns_the_holds_that_remain(acme, stripe):
     order_id = acme.bought(**BEANS_AND_MUGS)
     acme.order_action(order_id, "refund", {"amount": 1800})
@@ -27,6 +28,7 @@ def test_an_assignment_returns_the_holds_that_remain(acme, stripe):
     assert codes(acme.order_action(order_id, "assign", MUGS).json()) == ["fraud_warning"]
 
 
+@pytest.mark.extended
 def test_does_not_prompt_a_refund_for_a_buyer_who_was_repaid(acme, stripe):
     order_id, manager = fail_refund(acme, stripe, "declined"), member_of(acme, "manager")
     acme.order_action(order_id, "ship")
@@ -42,6 +44,7 @@ def test_does_not_prompt_a_refund_for_a_buyer_who_was_repaid(acme, stripe):
     assert acme.order_action(order_id, "assign", MUGS).json()["status"] == "shipped"
 
 
+@pytest.mark.extended
 def test_a_failed_refund_stops_the_api(acme, stripe):
     order_id = fail_refund_of_everything(acme, stripe)
 
@@ -51,6 +54,7 @@ def test_a_failed_refund_stops_the_api(acme, stripe):
     assert parcels(acme, order_id) == [units(2, 2)]
 
 
+@pytest.mark.extended
 def test_units_whose_failed_refund_was_repaid_by_amount_do_not_ship(acme, stripe):
     order_id = fail_refund_of_everything(acme, stripe)
     acme.order_action(order_id, "refund", {"amount": 4700})

@@ -73,6 +73,7 @@ class TestDashboardCaptureWhileAnOperationIsQueued:
         assert acme.order_action(order_id, "ship").status == 409
         assert acme.bought(metadata=metadata) != order_id
 
+    @pytest.mark.extended
     def test_does_not_confirm_an_order_that_was_being_voided(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

@@ -36,7 +36,7 @@ def now_text(**later):
 
 
 class TestShip:
-    @pytest.mark.slow
+    @pytest.mark.extended
     def test_ships_some_units_and_then_the_rest(self, acme):
         order_id, key = buy_items(acme), new_key()
 
@@ -101,7 +101,7 @@ class TestShip:
             assert acme.order_action(order_id, "ship", body).status == status, body
         assert acme.order(order_id)["shipments"] == []
 
-    @pytest.mark.slow
+    @pytest.mark.extended
     def test_does_not_ship_refunded_units(self, acme):
         order_id = buy_items(acme)
         acme.order_action(order_id, "refund", {"line_items": units(1)})

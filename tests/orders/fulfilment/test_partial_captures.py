@@ -11,6 +11,7 @@ pytestmark = pytest.mark.slow
 
 
 class TestAPartialCapture:
+    @pytest.mark.extended
     @pytest.mark.parametrize("legacy", [False, True])
     @pytest.mark.parametrize("amount", [1000, 1750, 3500])
     def test_can_be_refunded_up_to_its_amount(self, acme, stripe, legacy, amount):
@@ -29,6 +30,7 @@ class TestAPartialCapture:
         acme.post_events(stripe)
         assert money(acme, order_id) == (amount, 0, 0, 0)
 
+    @pytest.mark.extended
     def test_in_the_dashboard_is_not_a_refund(self, acme, stripe):
         stripe.configure_account(acme.account, legacy_partial_capture=True)
         order_id = acme.bought(capture="manual")

@@ -63,6 +63,7 @@ def test_racing_requests_for_one_label_send_one_parcel(acme):
     assert stock(acme) == [6, 9]
 
 
+@pytest.mark.sample("pm_card_visa")
 @pytest.mark.parametrize(
     "card", [pytest.param("pm_card_visa", marks=pytest.mark.fast), "pm_card_pendingRefund"]
 )
@@ -78,6 +79,7 @@ def test_never_sends_refunded_units(acme, card):
     assert resend(acme, order_id, parcel=3).status == 409
 
 
+@pytest.mark.extended
 def test_is_held_by_a_refund_that_names_no_units(acme):
     order_id = shipped_order(acme)
     acme.order_action(order_id, "refund", {"amount": 999})
@@ -149,6 +151,7 @@ def test_the_order_is_delivered_with_its_replacement(acme, is_lost):
         assert parcels[-1]["description"] == "Replacement for parcel 1"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("is_staff", [False, True])
 def test_a_user_sends_one_unit_again(acme, mails, client, is_staff):  # noqa: F811
     order_id = shipped_order(acme)

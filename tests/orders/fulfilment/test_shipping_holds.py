@@ -96,6 +96,7 @@ def test_despite_holds_is_a_list_of_codes(acme, despite):
     assert acme.order_action(acme.bought(), "ship", {"despite_holds": despite}).status == 400
 
 
+@pytest.mark.extended
 def test_a_partial_capture_is_held_until_it_is_assigned(acme):
     order_id, manager = acme.bought(**BEANS_AND_MUGS, capture="manual"), member_of(acme, "manager")
 
@@ -125,6 +126,7 @@ def test_a_dashboard_refund_holds_from_the_cheapest_unit_on(acme, stripe, amount
     assert acme.order_action(order_id, "ship").status == status
 
 
+@pytest.mark.extended
 def test_the_form_overrides_only_the_holds_that_it_showed(acme):
     order_id, manager = acme.bought(**BEANS_AND_MUGS), member_of(acme, "manager")
     requested(acme, order_id)
@@ -212,6 +214,7 @@ def test_a_server_that_sets_the_prices_may_keep_the_address(acme):
     assert acme.order_action(order["order_id"], "ship").status == 200
 
 
+@pytest.mark.sample("address_requested-True")
 @pytest.mark.parametrize("is_first_parcel", [True, False])
 @pytest.mark.parametrize(
     "code", ["address_requested", "fraud_warning", "amount_unassigned", "disputed"]

@@ -39,7 +39,7 @@ def send(method: str, url: str, body: bytes | None = None) -> None:
 
 
 class TestTimeout:
-    @pytest.mark.sample("False")
+    @pytest.mark.extended
     @pytest.mark.parametrize("by_proxy", [False, True])
     def test_discards_undelivered_request_data(
         self, by_proxy: bool, monkeypatch: pytest.MonkeyPatch
@@ -92,8 +92,8 @@ class SlowServer:
             self.sent_everything = True
 
 
+@pytest.mark.extended
 class TestSlowResponse:
-    @pytest.mark.sample("headers")
     @pytest.mark.parametrize(
         "prefix",
         [

@@ -69,6 +69,7 @@ class TestACharge:
             assert (outcome.amount, outcome.captured_amount) == (3500, 0)
         assert [payment.status for payment in provider.simulator.payments()] == ["authorized"]
 
+    @pytest.mark.extended("adyen-charge", "adyen-refund")
     @pytest.mark.parametrize("kind", ["charge", "refund"])
     def test_look_up_by_reference_finds_a_charge_or_refund(self, provider, kind):
         call = HandlerCall(provider, kind)
@@ -91,6 +92,7 @@ class TestACharge:
 
         assert (looked_up.result, looked_up.code) == (Result.UNKNOWN, OTHER_PAYMENT)
 
+    @pytest.mark.extended("adyen-charge", "adyen-refund")
     @pytest.mark.parametrize("kind", ["charge", "refund"])
     def test_look_up_by_a_nonexistent_reference_is_unknown(self, provider, kind):
         call = HandlerCall(provider, kind)
@@ -111,6 +113,7 @@ class TestACharge:
 
 
 class TestACapture:
+    @pytest.mark.extended("adyen")
     def test_partial_capture_releases_the_rest(self, provider):
         call = HandlerCall(provider, "capture", amount=2000)
 
@@ -133,6 +136,7 @@ class TestACapture:
         assert (again.result, again.captured_amount) == (Result.SUCCEEDED, 3500)
         assert [payment.captured for payment in provider.simulator.payments()] == [3500]
 
+    @pytest.mark.extended("adyen-void")
     @pytest.mark.parametrize("cause", ["void", "expiry"])
     def test_is_declined_after_a_void_or_expiry(self, provider, cause):
         call = HandlerCall(provider, "capture")
@@ -149,6 +153,7 @@ class TestACapture:
 
 
 class TestAVoid:
+    @pytest.mark.extended("adyen")
     def test_succeeds_if_already_voided(self, provider):
         first = HandlerCall(provider, "void")
         first.run()
@@ -169,6 +174,7 @@ class TestAVoid:
 
 
 class TestARefund:
+    @pytest.mark.extended("adyen", "paypal", "shop_pay")
     def test_supports_several_partial_refunds(self, provider):
         payment = paid(provider)
 
@@ -197,6 +203,7 @@ class TestARefund:
         assert outcome.result is Result.SUCCEEDED
         assert provider.simulator.summary().amount_refunded == 1000
 
+    @pytest.mark.extended("adyen")
     def test_is_declined_above_the_refundable_amount(self, provider):
         first = HandlerCall(provider, "refund", amount=3000)
         first.run()
@@ -208,6 +215,7 @@ class TestARefund:
         assert (excessive.result, again.result) == (Result.DECLINED, Result.DECLINED)
         assert provider.times("refund") == 2
 
+    @pytest.mark.extended("adyen")
     def test_rejected_duplicate_returns_the_original_success(self, provider):
         call = HandlerCall(provider, "refund")
         first = call.run()
@@ -219,6 +227,7 @@ class TestARefund:
         assert (again.result, again.reference) == (Result.SUCCEEDED, first.reference)
         assert provider.times("refund") == 1
 
+    @pytest.mark.extended("adyen-False", "adyen-True", "braintree_with_keys-True")
     @pytest.mark.parametrize("succeeded", [True, False])
     def test_is_pending_until_the_bank_has_decided(self, provider, succeeded):
         call = HandlerCall(provider, "refund", payment=paid_with_slow_refunds(provider))

@@ -45,6 +45,7 @@ def test_an_amount_above_a_handlers_maximum_is_not_sent_or_held(acme, settings):
     assert (acme.operations(), spent_and_held(acme, mandate)) == ([], (0, 0))
 
 
+@pytest.mark.sample("braintree_with_keys")
 @pytest.mark.slow
 @pytest.mark.parametrize("variant", VARIANTS.values(), ids=VARIANTS)
 def test_the_largest_amount_is_captured_refunded_and_reported(stripe, variant):
@@ -82,7 +83,7 @@ def test_stripe_refuses_what_the_payment_method_cannot_take(acme, stripe, card):
     assert stripe.summary(acme.account).amount_captured == maximum
 
 
-@pytest.mark.slow
+@pytest.mark.extended
 def test_a_buyer_pays_a_large_catalogue_price_on_the_page(acme):
     add_product(acme, price=500_000_000_000)
     add_public_keys(acme)

@@ -123,6 +123,7 @@ def test_a_key_that_cannot_save_cards_is_reported_but_can_pay(stripe_provider, s
     assert not check.blocks_payments
 
 
+@pytest.mark.extended
 class TestConsent:
     @pytest.fixture
     def assistant(self, acme):

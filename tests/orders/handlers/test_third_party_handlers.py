@@ -75,6 +75,7 @@ class TestEveryHandler:
         assert handler.check_key().problems == ("The key was not checked.",)
         assert handler.cancel_charge(None).result is Result.UNKNOWN
 
+    @pytest.mark.sample("minimal.ExamplePaySubclass")
     def test_charges_captures_refunds_and_voids(self, shop, stripe):
         order = shop.bought(capture="manual")
 
@@ -88,6 +89,13 @@ class TestEveryHandler:
         assert (summary.captured, summary.refunds, summary.canceled) == (1, 1, 1)
         assert not Operation.objects.filter(credentials=shop.account).exists()
 
+    @pytest.mark.sample(
+        "complete.ExamplePay-charge",
+        "complete.ExamplePaySubclass-capture",
+        "complete.ExamplePaySubclass-charge",
+        "complete.ExamplePaySubclass-void",
+        "minimal.ExamplePaySubclass-charge",
+    )
     @pytest.mark.parametrize("action", ["charge", "capture", "void", "refund"])
     def test_looks_up_a_lost_response(self, shop, stripe, action):
         send = prepare(shop, action)
@@ -98,6 +106,7 @@ class TestEveryHandler:
         assert send().status == 200
         assert stripe.requests(account=shop.account, method="POST") == sent
 
+    @pytest.mark.sample("minimal.ExamplePay")
     def test_retries_after_an_outage(self, shop, stripe):
         send = prepare(shop, "charge")
         shop.bought()
@@ -107,6 +116,7 @@ class TestEveryHandler:
 
         assert send().status == 200
 
+    @pytest.mark.sample("complete.ExamplePaySubclass")
     def test_applies_events(self, shop, stripe):
         assert shop.complete(shop.checkout(), new_key(), "pm_sandbox_drop_after").status == 202
 
@@ -117,6 +127,7 @@ class TestEveryHandler:
 
         assert shop.order(order)["amount_refunded"] == 700
 
+    @pytest.mark.sample("minimal.ExamplePay")
     def test_reconciles(self, shop, stripe):
         order, now = shop.bought(), timezone.now()
         shop.refund_in_dashboard(stripe, order, 700)

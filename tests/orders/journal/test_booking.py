@@ -76,6 +76,7 @@ class TestTheBookkeepersJournal:
             ("City", "100.00", "2.50", "2.50"),
         ]
 
+    @pytest.mark.extended
     def test_returns_a_small_refunds_money_from_the_tax_that_has_it(self, acme, stripe, woo):
         woo.add_tax_rate("6", name="State", priority=1)
         woo.add_tax_rate("0.25", name="County", priority=2)
@@ -103,6 +104,7 @@ class TestTheBookkeepersJournal:
         connect(shop, woo)
         return buy(shop)
 
+    @pytest.mark.extended
     def test_is_filtered_by_date_and_order_and_paged(self, shop, rival):
         earlier = buy(shop)
         end_month(shop)
@@ -132,6 +134,7 @@ class TestTheBookkeepersJournal:
         assert (journal_of(shop), journal(shop, "type")) == ([], [])
         assert len(journal_of(shop, "&livemode=false")) == 2
 
+    @pytest.mark.extended
     def test_is_unchanged_by_an_erasure(self, shop):
         order = buy(shop)
         shop.order_action(order.id, "refund", MUGS)
@@ -232,6 +235,7 @@ class TestAnIncompleteJournal:
         UnbookedOrder.objects.filter(merchant=shop.id).delete()
 
 
+@pytest.mark.extended
 class TestReconciliation:
     @pytest.mark.parametrize("column", ["amount", "tax"])
     def test_finds_a_row_that_differs_from_its_order(self, shop, rival, column):
@@ -264,6 +268,7 @@ class TestAnUpgrade:
         with connection.schema_editor(atomic=False) as editor:
             import_module("orders.migrations.0216_queue_earlier_orders").queue(None, editor)
 
+    @pytest.mark.extended
     def test_leaves_a_late_refund_in_the_month_that_reported_it(self, shop, stripe):
         order = buy(shop, card="pm_card_pendingRefund")
         refund = shop.order_action(order.id, "refund", MUGS).json()["reference"]
@@ -289,6 +294,7 @@ class TestAnUpgrade:
         assert figures(shop, "tax_to_report", ago=1)["total"] == ["-2.87"]
         assert figures(shop, "disputes", "tax_to_report")["total"] == ["0.00", "2.87"]
 
+    @pytest.mark.extended("assign")
     @pytest.mark.parametrize("action", ["assign", "restock"])
     def test_keeps_the_past_of_an_order_that_changes_before_it_is_booked(self, shop, action):
         order = buy(shop)

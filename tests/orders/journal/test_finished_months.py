@@ -105,6 +105,7 @@ def test_a_later_assignment_is_a_correction_in_its_own_month(shop):
     assert "No items were chosen" not in page_text(shop, f"?month={month(1)}")
 
 
+@pytest.mark.extended
 def test_money_movements_return_the_corrected_tax_of_a_refund_that_bounces(shop, stripe):
     order = buy(shop)
     refund = shop.order_action(order.id, "refund", {"amount": 1800}).json()["reference"]
@@ -141,6 +142,7 @@ def test_an_assignment_within_the_month_leaves_a_plain_receipt(shop):
     assert "correction" not in receipt_text(shop, order)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("kind", ["refund", "dispute"])
 def test_what_is_learned_late_shows_when_it_happened(shop, stripe, kind):
     order = buy(shop)
@@ -171,6 +173,7 @@ def test_a_payment_whose_outcome_comes_next_month_shows_when_it_was_sent(acme, s
     assert (booked[:7], occurred[:7]) == (month(), month(1))
 
 
+@pytest.mark.extended
 def test_a_bounce_and_a_win_reverse_exactly_what_was_filed(shop, stripe):
     refunded, disputed = buy(shop), buy(shop)
     refund = shop.order_action(refunded.id, "refund", {"amount": 1800}).json()["reference"]
@@ -216,6 +219,7 @@ class TestALostDispute:
             "No tax": ["0.00", "0.00", "0.00"],  # the part that was refunded before
         }
 
+    @pytest.mark.extended
     def test_gets_the_tax_of_a_refund_that_bounces_later(self, shop, stripe):
         order = buy(shop)
         refund = shop.order_action(order.id, "refund", MUGS).json()["reference"]
@@ -253,6 +257,7 @@ class TestCapturingOnlyTheCoffee:
         rows = csv_rows(download_export("viewer", shop, file="money-movements", **ALL_TIME))
         assert sum(Decimal(row["sales_tax"]) for row in rows) == Decimal("2.27")
 
+    @pytest.mark.extended
     @pytest.mark.parametrize(("captured", "rate"), [(units(2), "7"), (units(0, 2), "19")])
     def test_leaves_no_tax_after_its_refunds(self, shop, captured, rate):
         order = buy(shop, capture="manual")
@@ -264,6 +269,7 @@ class TestCapturingOnlyTheCoffee:
         assert shop.order_action(order.id, "refund").status == 200
         assert figures(shop, "tax") == {"total": ["0.00"], rate: ["0.00"]}
 
+    @pytest.mark.extended("True-expected0")
     @pytest.mark.parametrize(
         ("taxable", "expected"),
         [
@@ -281,6 +287,7 @@ class TestCapturingOnlyTheCoffee:
         assert response.status == 200
         assert figures(shop, "tax") == expected
 
+    @pytest.mark.extended
     def test_with_tax_on_top_keeps_the_price_that_the_buyer_agreed_to(self, acme):
         add(acme, "products", sku="BEANS", name="Beans", unit_amount=1000, tax_class="reduced")
         add(acme, "products", sku="MUG", name="Mug", unit_amount=1000)

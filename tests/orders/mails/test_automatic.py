@@ -108,7 +108,7 @@ class TestManagers:
         assert f"https://sarvex.example.com/orders/{order_id}" in chargeback
         assert received(mails, viewer) == []
 
-    @pytest.mark.sample("pm_card_visa")
+    @pytest.mark.extended
     @pytest.mark.parametrize("origin", ["pm_card_visa", "pm_card_pendingRefund", "dashboard"])
     def test_get_one_email_for_a_failed_refund(
         self, acme: Shop, stripe: SandboxControl, mails: MailServer, origin: str
@@ -130,6 +130,7 @@ class TestManagers:
         assert "Reason: The card has expired or was cancelled." in mail
         assert "still owed 10.00 USD" in mail
 
+    @pytest.mark.sample("2-1")
     @pytest.mark.parametrize(("attempts", "emails"), [(2, 1), (3, 0)])
     def test_get_an_email_for_an_unsent_refund_unless_a_retry_succeeds(
         self, acme: Shop, stripe: SandboxControl, mails: MailServer, attempts: int, emails: int

@@ -77,6 +77,7 @@ def test_a_purchase_is_reported_once_with_or_without_receipts(acme, assistant, m
             assert text in text_of(mail, "html")
 
 
+@pytest.mark.extended
 def test_an_authorisation_that_is_found_late_is_reported(acme, assistant, mails, stripe):
     assistant.grant()
     Merchant.objects.filter(id=acme.id).update(sends_receipts=True)
@@ -118,6 +119,7 @@ def test_a_second_assistants_grant_names_the_ended_budget_and_the_balance(acme, 
     assert "10.00 USD of the monthly budget of 100.00 USD is left" in text_of(mail)
 
 
+@pytest.mark.sample("own")
 @pytest.mark.fast("gift")
 @pytest.mark.parametrize(
     ("email", "sends_receipts"),

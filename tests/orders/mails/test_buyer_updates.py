@@ -36,6 +36,7 @@ def buy_from_store(shop, **fields):
     return shop.complete(cart, new_key()).json()["order_id"]
 
 
+@pytest.mark.extended
 def test_the_order_each_parcel_and_each_refund(acme, mails, stripe):
     run_set_merchant(acme.id, "--seller-address=Acme Ltd\n1 High Street", "--tax-number=GB 123")
     order_id = buy_items(acme)
@@ -76,6 +77,7 @@ def test_the_order_each_parcel_and_each_refund(acme, mails, stripe):
         assert f"{name} sent to ada@example.com" in history
 
 
+@pytest.mark.extended
 def test_an_authorised_order_is_confirmed_and_its_capture_gets_the_receipt(acme, mails):
     order_id = acme.bought(buyer=BUYER, capture="manual")
     [confirmation] = new_mails(acme, mails)
@@ -103,6 +105,7 @@ def test_a_refund_is_reported_only_once_it_has_succeeded(acme, mails, stripe):
     assert subjects == ["[Test] Refund of 1.00 USD", "[Test] Refund of 2.00 USD"]
 
 
+@pytest.mark.extended
 def test_turning_updates_on_reports_nothing_old(acme, mails, stripe):
     run_set_merchant(acme.id, "--receipts=manual", "--buyer-updates=off")
     order_id = buy_items(acme)
@@ -125,6 +128,7 @@ def test_turning_updates_on_reports_nothing_old(acme, mails, stripe):
     assert "2 × The mug" in mail
 
 
+@pytest.mark.extended
 def test_an_erased_buyer_gets_nothing(acme, mails):
     order_id = buy_items(acme)
     acme.order_action(order_id, "ship")
@@ -223,6 +227,7 @@ def test_announces_the_last_parcel_if_woocommerce_does_not(acme, mails, woo, mon
     assert "AB2" in last
 
 
+@pytest.mark.extended
 def test_the_receipt_waits_for_an_http_stores_number(acme, mails, tmp_path):
     with running_store(tmp_path / "store.sqlite3") as store:
         store.connect(acme)

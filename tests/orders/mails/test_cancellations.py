@@ -29,6 +29,7 @@ def order_id(acme, mails):
     return order_id
 
 
+@pytest.mark.sample("dashboard")
 @pytest.mark.parametrize(
     "ending", [pytest.param("void", marks=pytest.mark.fast), "dashboard", "webhook", "capture"]
 )
@@ -58,6 +59,7 @@ def test_the_buyer_gets_one_email_and_managers_one_for_an_expiry(
     assert "Cancellation notice sent to ada@example.com" in page
 
 
+@pytest.mark.extended
 def test_is_in_the_buyers_language(acme, mails, order_id):
     CheckoutSession.objects.filter(orders=order_id).update(locale="de")
     acme.order_action(order_id, "void")
@@ -79,6 +81,7 @@ def test_only_managers_are_notified_if_updates_are_off(acme, mails, stripe, orde
     assert ("Do not ship" in notice, len(mails.received)) == (True, 1)
 
 
+@pytest.mark.extended
 def test_an_erased_buyer_gets_nothing(acme, mails, order_id):
     acme.order_action(order_id, "void")
     erase(acme.id, "--email", BUYER["email"], "--yes", "--force")
@@ -126,6 +129,7 @@ def test_a_budgets_owner_is_always_notified_once(acme, mails, sends_updates):
     assert "was released" in mail
 
 
+@pytest.mark.extended
 def test_is_sent_for_woocommerce_which_does_not_announce_it(acme, mails, woo):
     connect(acme, woo)
     woo.add_shipping("Standard", "5.00")

@@ -50,6 +50,7 @@ def test_each_automatic_freeze_is_mailed_once_with_its_reason(acme, mails, monke
     assert len(texts) == 5
 
 
+@pytest.mark.extended
 def test_the_pages_and_one_email_explain_a_freeze_for_a_revoked_key(acme, mails):
     manager = member_of(acme, "manager")
     email = add_email(manager)

@@ -69,6 +69,7 @@ def due(request, acme, mails):
     return Order.objects.get(id=order_id), request.param
 
 
+@pytest.mark.sample("refund")
 def test_an_action_on_the_order_does_not_wait(acme, due, monkeypatch):
     order, kind = due
 
@@ -78,6 +79,7 @@ def test_an_action_on_the_order_does_not_wait(acme, due, monkeypatch):
     assert Mail.objects.filter(checkout=order.checkout_id, kind=kind, status="sent").count() == 1
 
 
+@pytest.mark.extended("refund")
 @pytest.mark.parametrize("due", ["receipt", "refund"], indirect=True)
 def test_an_erasure_meanwhile_prevents_the_email(acme, mails, due, monkeypatch):
     email = "erased.meanwhile@example.com"

@@ -69,6 +69,7 @@ class TestTheCorrection:
         page = member_of(acme, "viewer").see(f"/orders/{order_id}")
         assert f"Email changed from “{TYPO}” to “{RIGHT}”." in page
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("action", ["void", "refund", "ship"])
     def test_works_on_an_order_that_has_ended(self, acme, action):
         order_id = buy(acme, capture="manual" if action == "void" else "automatic")
@@ -98,6 +99,7 @@ class TestTheCorrection:
         assert acme.order_action(buy(acme), "shipping", {"email": email}).status == 400
 
 
+@pytest.mark.extended
 class TestTheForm:
     @pytest.mark.parametrize("role", ["manager", "shipper", "finance", "support"])
     def test_lets_only_managers_and_finance_change_the_email(self, acme, role):
@@ -157,6 +159,7 @@ class TestEmails:
         form = member_of(acme, "manager").form(f"/orders/{order_id}/receipt")
         assert form["recipient"] == RIGHT
 
+    @pytest.mark.extended
     def test_are_not_repeated_but_a_failed_refund_is_corrected(self, acme, mails, stripe):
         order_id = buy(acme)
         refund = acme.order_action(order_id, "refund", {"amount": 100}).json()["reference"]
@@ -173,6 +176,7 @@ class TestEmails:
         [mail] = new_mails(acme, mails, RIGHT)
         assert "failed and did not reach you" in mail
 
+    @pytest.mark.extended
     def test_of_an_account_stay_with_it(self, acme, mails):
         assistant = Assistant.of(stocked(acme))
         assistant.grant()
@@ -190,6 +194,7 @@ class TestEmails:
         assert ("/buyer/address/" in to_account, "monthly budget" in to_account) == (True, True)
         assert not Mail.objects.filter(recipient=RIGHT, merchant=acme.id).exists()
 
+    @pytest.mark.extended
     def test_with_a_guests_confirmation_link_follow_the_order(self, acme, mails):
         order_id = buy(acme)
         new_mails(acme, mails)
@@ -240,6 +245,7 @@ class TestLinks:
             erase(acme.id, "--email", email, "--yes", "--force")
             assert [statuses(link)[0] for link in links] == [404, 404, 200]
 
+    @pytest.mark.extended
     def test_in_queued_emails_are_replaced(self, acme, mails):
         order_id = buy(acme)
         queue_without_sending(acme)
@@ -251,6 +257,7 @@ class TestLinks:
         links = set(re.findall(r"/buyer/\w+", mail.text + mail.html))
         assert ([statuses(link) for link in links], statuses(old)) == ([[200, 200]], [404, 404])
 
+    @pytest.mark.extended
     def test_survive_other_corrections_and_an_added_email(self, acme):
         order = Order.objects.get(id=acme.bought(buyer={}, shipping_address=ADDRESS))
         link = buyer_url(order.checkout_id, actor=order.actor, base_url="")
@@ -271,6 +278,7 @@ class TestLinks:
 
         assert [Client().get(path).status_code for path in (old, visit)] == [404, 404]
 
+    @pytest.mark.extended
     def test_of_a_guest_are_refused_over_mcp_until_it_has_the_new_one(self, acme, mails):
         add_product(acme), add_public_keys(acme), open_to_guests(acme)
         guest = Chat(acme)
@@ -313,6 +321,7 @@ class TestLinks:
 
         assert [statuses(link)[0] for link in links] == [404, 404, 200, 200, 200]
 
+    @pytest.mark.extended
     def test_in_an_account_are_current(self, acme):
         order_id, browser = buy(acme), Client()
         correct(acme, order_id)
@@ -323,6 +332,7 @@ class TestLinks:
 
         assert statuses(listed) == statuses(opened) == [200, 200]
 
+    @pytest.mark.sample("rest")
     @pytest.mark.parametrize("entry_point", ENTRY_POINTS.values(), ids=ENTRY_POINTS)
     def test_that_the_orders_agent_reads_are_current(self, acme, entry_point):
         add_product(acme)
@@ -359,11 +369,14 @@ class TestAccounts:
 
         account = other.get(f"/account/{acme.id}").text
 
-        assert not any(text in account for text in (order.name, "4242", ADDRESS["line1"]))
+        assert order.name not in account
+        assert ADDRESS["line1"] not in account
+        assert not re.search(r"\b4242\b", account)  # the form's random token may contain them
         assert EMAIL not in other.get(link).text
         assert order.name in owner.get(f"/account/{acme.id}").text
 
 
+@pytest.mark.extended
 class TestErasure:
     @pytest.fixture
     def emails(self):
@@ -397,6 +410,7 @@ class TestErasure:
         assert "Email changed" in member_of(acme, "viewer").see(f"/orders/{order_id}")
 
 
+@pytest.mark.extended
 def test_sarvex_takes_over_from_a_store_that_has_the_old_address(mails, sale):  # noqa: F811
     correct(sale.merchant, sale.id)
 

@@ -44,6 +44,7 @@ def is_warned(shop, path="/orders/"):
     return NOTICE in member_of(shop, "viewer").see(path)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("reply", [NEEDS_CREDENTIALS, QUOTA, "421 Try later", DISCONNECTS])
 def test_lasts_from_a_server_fault_until_the_retry_succeeds(acme, mails, reply):
     mails.reply_to_sender = reply
@@ -89,6 +90,7 @@ def test_ignores_one_bad_address_however_many_emails_it_gets(acme, mails, reply)
     assert not is_warned(acme)
 
 
+@pytest.mark.sample("550 5.1.1 No such user")
 @pytest.mark.parametrize("reply", BAD_ADDRESS)
 def test_warns_only_the_merchant_whose_last_three_recipients_failed(acme, rival, mails, reply):
     mails.reply_to_recipient = reply

@@ -110,6 +110,7 @@ class TestAnOrder:
         acme.order_action(order_id, "refund", {"line_items": units(1)})
         return Order.objects.get(id=order_id)
 
+    @pytest.mark.extended
     def test_has_no_untranslated_email(self, order):
         [parcel], [items] = parcels_of(order), order.item_refunds
         [refund] = read_account(order).refunds
@@ -160,6 +161,7 @@ class TestAnOrder:
         for text in (CONTACT, f"Imprint: {IMPRINT}", "Ship to Ada Lovelace 12 Mill Lane"):
             assert text in printed
 
+    @pytest.mark.sample("de-AT-Vereinigtes K\\xf6nigreich")
     @pytest.mark.parametrize(
         ("locale", "country"),
         [("de-AT", "Vereinigtes Königreich"), ("", "Royaume-Uni"), ("pl", "United Kingdom")],

@@ -129,6 +129,7 @@ class TestMonitoring:
 
         return first_finding
 
+    @pytest.mark.extended
     def test_names_a_rejected_sender_before_any_email_fails(self, mails, doctor):
         mails.reply_to_sender = "530 5.7.0 Authentication Required"
 
@@ -153,6 +154,7 @@ class TestMonitoring:
 
             assert doctor()[0] == status
 
+    @pytest.mark.extended
     def test_names_a_spent_quota_until_the_email_is_sent(self, acme, mails, doctor):
         mails.reply = QUOTA
         queue(acme)
@@ -166,7 +168,7 @@ class TestMonitoring:
 
         assert (doctor()[0], QUEUES["retrying_mails"][0].count()) == ("OK", 0)
 
-    @pytest.mark.sample("550 5.4.5 Daily user sending quota exceeded.-WARNING-given_up_mails")
+    @pytest.mark.extended
     @pytest.mark.parametrize(
         ("reply", "status", "name"),
         [
@@ -226,6 +228,7 @@ class TestABacklog:
 
         assert len(mails.received) == len({mail["Message-ID"] for mail in mails.received}) == 36
 
+    @pytest.mark.extended
     def test_batched_receipts_equal_individual_receipts(self, acme, mails):
         for number in range(5):
             acme.bought(buyer={"email": f"{number}@example.com"}, tax_amount=number)

@@ -23,6 +23,7 @@ def manager_of(shop):
     return add_email(member_of(shop, "manager"))
 
 
+@pytest.mark.extended
 def test_new_orders_are_optional(acme, mails):
     manager = manager_of(acme)
     acme.bought()

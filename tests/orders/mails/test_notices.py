@@ -36,6 +36,7 @@ def received(mails: MailServer, recipient: str) -> list[str]:
     ]
 
 
+@pytest.mark.extended
 class TestARequestedRefund:
     def test_notifies_only_approvers(self, acme: Shop, mails: MailServer) -> None:
         support, finance, auditor = (staff_of(group) for group in ("support", "finance", "auditor"))
@@ -49,7 +50,6 @@ class TestARequestedRefund:
         assert f"https://sarvex.example.com/admin/orders/refundrequest/{request.id}/" in mail
         assert not received(mails, emails[0]) + received(mails, emails[2])
 
-    @pytest.mark.sample("approve-fields0-approved your request")
     @pytest.mark.parametrize(
         ("action", "fields", "expected"),
         [

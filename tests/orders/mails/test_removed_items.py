@@ -40,7 +40,7 @@ def order(request, acme, mails):
     return order_after(acme, *ROUTES[request.param])
 
 
-@pytest.mark.sample("capture by item")
+@pytest.mark.extended
 def test_one_email_lists_the_removed_items(acme, mails, order):
     [mail] = [mail for mail in new_mails(acme, mails) if "will not be sent" in mail]
 
@@ -48,7 +48,7 @@ def test_one_email_lists_the_removed_items(acme, mails, order):
     assert "mug" not in mail
 
 
-@pytest.mark.sample("capture by item")
+@pytest.mark.extended
 def test_the_buyers_page_lists_the_removed_items(acme, order):
     tab = Tab(acme, order.checkout_id)
 
@@ -67,6 +67,7 @@ def test_ucp_and_acp_list_the_removed_items(order):
     )
 
 
+@pytest.mark.extended
 def test_goodwill_sends_no_such_email(acme, mails):
     order_after(acme, 900, [("capture", {"amount": 3000}), ("assign", {"goodwill": True})])
 
@@ -80,6 +81,7 @@ def test_mcp_lists_the_removed_items(acme, order):
     assert "Will not be sent: 1 × The tee." in str(result)
 
 
+@pytest.mark.extended
 def test_a_refunds_email_has_the_items_assigned_by_then(acme, mails, stripe):
     order = order_after(acme, 900, [("capture", {})])
     acme.refund_in_dashboard(stripe, order.id, 900)
@@ -93,6 +95,7 @@ def test_a_refunds_email_has_the_items_assigned_by_then(acme, mails, stripe):
     assert in_acp["adjustments"][0]["line_items"] == [{"id": "li_2", "quantity": 1}]
 
 
+@pytest.mark.extended
 def test_emails_have_a_products_options(acme, mails):
     Product.objects.filter(id=add_product(acme).id).update(options={"Size": "Large"})
     checkout_id = open_cart(acme, buyer=BUYER, shipping_address=ADDRESS)

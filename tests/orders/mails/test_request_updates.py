@@ -16,6 +16,7 @@ from tests.support.shops.vat_shop import buy_items, units
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.extended
 def test_buyer_is_notified_of_a_returns_approval_and_arrival(acme, mails):
     request = requested(acme, shipped_items(acme), 2)
     new_mails(acme, mails)
@@ -42,6 +43,7 @@ def test_a_guest_confirms_an_address_by_email_even_if_updates_are_off(acme, mail
     assert decide(acme, request, "accept").status == 200
 
 
+@pytest.mark.extended
 def test_the_link_goes_to_the_account_and_not_to_the_orders_email(acme, mails):
     assistant = Assistant.of(stocked(acme))
     order_id = paid_order(assistant, 1, ADDRESS)

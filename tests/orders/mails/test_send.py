@@ -78,6 +78,7 @@ def history(mail: Mail) -> tuple[str, str]:
 
 
 class TestAReceipt:
+    @pytest.mark.extended
     def test_lists_items_payment_and_refunds(self, acme: Shop, mails: MailServer) -> None:
         order_id = acme.bought(
             buyer={"email": BUYER, "name": "Bo <Ek>"},

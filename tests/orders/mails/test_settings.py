@@ -16,6 +16,7 @@ def stored(shop):
     return Merchant.objects.values_list(*fields).get(id=shop.id)
 
 
+@pytest.mark.extended
 def test_a_manager_changes_the_settings_and_a_viewer_reads_them(acme):
     manager, viewer = member_of(acme, "manager"), member_of(acme, "viewer")
     seller = {"seller_address": ADDRESS.replace("\n", "\r\n"), "tax_number": "GB 123"}

@@ -22,6 +22,7 @@ from tests.support.spending.mandates import (
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 
 
+@pytest.mark.extended
 def test_lowering_keeps_usage_and_cards(acme):
     card = new_card(acme, max_per_month=10000, max_per_purchase=9000, max_total=50000)
     purchase(acme, card.mandate, **priced(9000))

@@ -85,7 +85,7 @@ def test_periods_have_the_same_bounds_in_sql(name):
         assert {period.bounds(day) for day in days} == {(start, end)}
 
 
-@pytest.mark.slow
+@pytest.mark.extended
 @settings(max_examples=40)
 @given(
     minutes=st.integers(0, 2 * 366 * 24 * 60),

@@ -97,6 +97,7 @@ class TestPayout:
 
         assert (len(connect(acme).transfers()), statuses(acme)) == (1, ["used"])
 
+    @pytest.mark.extended
     def test_is_approved_only_as_it_was_requested(self, acme):
         first, second = new_beneficiary(acme), new_beneficiary(acme)
         payee = Payee(

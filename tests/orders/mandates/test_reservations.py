@@ -21,6 +21,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("stripe")]
 
 
 class TestCharge:
+    @pytest.mark.extended
     def test_keeps_its_hold_while_the_outcome_is_unknown(self, acme, stripe):
         mandate, key = new_mandate(acme, max_total=3500), new_key()
         stripe.fault("drop_before", account=acme.account, method="POST")
@@ -97,6 +98,7 @@ class TestRefund:
 
         assert spent_and_held(acme, mandate) == (spent, 0)
 
+    @pytest.mark.extended
     def test_counts_again_when_it_fails_even_above_the_limit(self, acme, stripe):
         mandate = new_mandate(acme, refunds_restore=True, max_total=3500)
         refund = acme.order_action(purchase(acme, mandate).json()["order_id"], "refund").json()
@@ -129,6 +131,7 @@ def late_charge(shop, stripe, mandate, meanwhile, *, in_header=False, **fields):
 
 
 class TestLateCharge:
+    @pytest.mark.sample("retry")
     @pytest.mark.parametrize("finder", ["retry", "worker"])
     def test_counts_once_above_the_limit_of_a_revoked_mandate(self, acme, stripe, finder):
         mandate = new_mandate(acme, max_total=3500)

@@ -30,7 +30,7 @@ def test_an_unused_approval_cannot_undo_a_later_suspension(acme, actions):
     assert response.json()["code"] == "confirmation_invalid"
 
 
-@pytest.mark.slow
+@pytest.mark.extended
 def test_an_approval_cannot_lift_a_later_freeze_for_unapproved_spending(acme, stripe):
     card = new_card(acme)
     card.post("freeze")

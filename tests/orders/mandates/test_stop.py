@@ -38,6 +38,7 @@ def listed(report):
 
 @pytest.mark.parametrize(("action", "status"), [("suspend", "suspended"), ("revoke", "revoked")])
 class TestStop:
+    @pytest.mark.sample("revoke-revoked")
     def test_cancels_queued_operations_and_lists_the_others(self, acme, stripe, action, status):
         mandate = new_mandate(acme)
         purchase(acme, mandate, pm="pm_card_visa_chargeDeclined")

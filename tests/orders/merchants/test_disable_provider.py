@@ -40,6 +40,7 @@ def test_it_takes_no_payment_until_it_is_enabled(acme, entry_point):
     assert agent.complete(checkout, key="same").code == "paid"
 
 
+@pytest.mark.extended
 def test_earlier_payments_are_resolved_captured_refunded_and_reconciled(acme, stripe):
     paid, authorised, lost = acme.bought(), acme.bought(capture="manual"), acme.checkout()
     acme.provider().fault("drop_after", kind=["charge"])

@@ -69,7 +69,7 @@ def store(acme, woo):
     stop_calling(Store.objects.filter(merchant=acme.id))
 
 
-@pytest.mark.sample("rest")
+@pytest.mark.extended
 @pytest.mark.parametrize("entry_point", ENTRY_POINTS.values(), ids=ENTRY_POINTS)
 def test_an_agent_can_no_longer_pay_with_a_test_card(acme, entry_point):
     add_product(acme)
@@ -130,6 +130,7 @@ def test_a_test_order_cannot_be_confirmed_or_shipped(acme):
         assert "test order" in response.json()["detail"]
 
 
+@pytest.mark.extended
 def test_a_managers_test_purchase_still_works(acme):
     go_live(acme)
     manager = member_of(acme, "manager")
@@ -140,6 +141,7 @@ def test_a_managers_test_purchase_still_works(acme):
     assert [order["livemode"] for order in acme.orders()] == [False]
 
 
+@pytest.mark.extended
 def test_declines_and_refunds_have_a_mode(acme):
     acme.complete(acme.checkout(), new_key(), "pm_card_chargeDeclined")
     go_live(acme)
@@ -149,6 +151,7 @@ def test_declines_and_refunds_have_a_mode(acme):
     assert modes == [("refund", True), ("charge", True), ("charge", False)]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("is_test", [True, False])
 def test_shopifys_response_overrides_the_merchants_setting(stripe, is_test):
     shop = open_shop("acme", handlers=("shop_pay",))
@@ -273,6 +276,7 @@ def test_unreadable_credentials_do_not_end_live_mode(acme):
 
 
 class TestEarlierReleases:
+    @pytest.mark.extended
     def test_a_live_key_written_to_the_merchants_column_is_noticed(self, alone, acme):
         acme.set_stripe_key("sk_live_0123456789")
 

@@ -57,6 +57,7 @@ class TestANewSecretKey:
         monkeypatch.setattr(settings, "SECRET_KEY", old_key)
         rotate()
 
+    @pytest.mark.extended
     def test_does_not_affect_charges_replays_or_sessions(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch, old_key: str
     ) -> None:

@@ -42,6 +42,7 @@ class TestANewMandate:
         assert needs_mandate(acme, acme.keys["agent"])
         assert charges(acme, 3500) == 0
 
+    @pytest.mark.sample("acp")
     @pytest.mark.parametrize("protocol", ENTRY_POINTS)
     def test_limits_an_agent_that_does_not_name_it(self, acme, protocol):
         agent = ENTRY_POINTS[protocol](stocked(acme))
@@ -68,6 +69,7 @@ class TestANewMandate:
 
         assert text in member_of(acme, "manager").see(f"/orders/spending/approvals/{intent}")
 
+    @pytest.mark.extended
     def test_that_is_a_budget_leaves_the_assistant_its_own_token(self, acme):
         assistant = Assistant.of(stocked(acme))
         assistant.grant()

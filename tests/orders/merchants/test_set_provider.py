@@ -206,6 +206,7 @@ class TestAnAccountWithSpending:
             assert "Unfinished payouts (1)" in text
             assert "current account (1)" in text
 
+    @pytest.mark.extended
     def test_does_not_warn_when_the_account_stays(self, acme):
         new_card(acme)
 

@@ -41,6 +41,7 @@ def changes(shop, mutation_type):
 
 
 class TestMandateRequirement:
+    @pytest.mark.extended
     def test_applies_to_every_agent_key_of_the_name_and_no_other(self, acme, rival):
         old, other = agent_key(acme, "bot"), agent_key(acme, "other")
         merchant_key, foreign = acme.another_key("merchant", "bot"), agent_key(rival, "bot")

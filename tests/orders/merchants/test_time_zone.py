@@ -82,6 +82,7 @@ class TestGoingLive:
         command(*create, "--time-zone=UTC")
         assert Merchant.objects.get(id=merchant_id).is_live
 
+    @pytest.mark.extended
     def test_with_set_merchant_needs_the_flag(self, solo, rival, monkeypatch):
         # The command checks a key at the simulator, which accepts no live one.
         monkeypatch.setattr(StripeHandler, "uses_live_account", lambda _: True)
@@ -93,6 +94,7 @@ class TestGoingLive:
         change("--time-zone=UTC")
         assert merchant_of(solo).is_live
 
+    @pytest.mark.extended
     def test_on_the_provider_page_needs_a_choice(self, solo):
         manager, path = member_of(solo, "manager"), f"{SETUP}/providers/paypal"
         values = solo.provider("paypal").credentials() | VARIANTS["paypal"].live
@@ -114,6 +116,7 @@ class TestGoingLive:
 
 
 class TestSetup:
+    @pytest.mark.extended
     def test_asks_without_suggesting_utc(self, solo):
         manager = member_of(solo, "manager")
 

@@ -55,6 +55,7 @@ def test_a_new_address_needs_the_buyer_and_then_the_merchant(acme):
     assert entries.count("update_shipping") == 1
 
 
+@pytest.mark.extended
 def test_an_assistant_needs_no_confirmation_of_an_approved_address(acme):
     assistant, other = Assistant.of(stocked(acme)), HOME | {"line1": "9 Pier Street"}
     paid_order(assistant, 1, other)
@@ -114,6 +115,7 @@ def test_a_confirmation_is_for_one_address(acme):
     assert decide(acme, second, "accept").status == 409
 
 
+@pytest.mark.extended
 def test_address_requests_never_block_a_cancellation(acme):
     order_id = buy_items(acme)
     responses = [ask_for_address(acme, order_id, line1=f"{n} Quay") for n in range(6)]

@@ -108,7 +108,7 @@ def test_a_refund_that_was_not_sent_is_sent_by_accepting_again(acme, stripe):
     assert (result_of(acme, request), stock_of(acme)) == (("accepted", "succeeded"), (8, 0))
 
 
-@pytest.mark.slow
+@pytest.mark.extended
 def test_an_accepted_cancellation_stops_shipping_although_its_refund_failed(acme, stripe):
     request = requested(acme, buy_items(acme))
     fail_next_refund(acme, stripe)
@@ -173,7 +173,7 @@ def test_cancelling_a_partly_shipped_order_refunds_the_unshipped_items(acme):
     assert (refund["amount"], refund["order"]["status"]) == (2000, "shipped")
 
 
-@pytest.mark.slow
+@pytest.mark.extended
 def test_an_obsolete_request_closes_and_blocks_no_other(acme, stripe):
     shipped, refunded, disputed = (requested(acme, acme.bought()) for _ in range(3))
     acme.order_action(shipped["order_id"], "ship", {"despite_holds": ["cancellation_requested"]})
@@ -206,7 +206,7 @@ def test_a_free_order_is_accepted_without_a_payment(acme):
     assert acme.order_action(order_id, "ship").status == 409
 
 
-@pytest.mark.slow
+@pytest.mark.extended
 def test_refunds_by_amount_are_deducted_on_request(acme):
     order_id = shipped_items(acme)
     acme.order_action(order_id, "refund", {"amount": 100})
@@ -239,7 +239,7 @@ def test_the_replacement_of_an_older_failed_refund_is_not_deducted(acme, stripe)
     assert decide(acme, request, "accept", deduct_unassigned=False).json()["amount"] == 999
 
 
-@pytest.mark.slow
+@pytest.mark.extended
 def test_a_return_that_was_refunded_in_the_dashboard_is_not_refunded_again(acme, stripe):
     order_id = shipped_items(acme, "pm_card_pendingRefund")
     request = requested(acme, order_id, 0, 1)
@@ -258,7 +258,7 @@ def test_a_return_that_was_refunded_in_the_dashboard_is_not_refunded_again(acme,
     assert send_request(acme, order_id, 0, 1).status == 409
 
 
-@pytest.mark.slow
+@pytest.mark.extended
 def test_a_dashboard_refund_is_deducted_although_a_refund_of_other_items_has_failed(acme, stripe):
     order_id = shipped_items(acme, "pm_card_pendingRefund")
     mug = acme.order_action(order_id, "refund", {"line_items": units(1), "restock": True}).json()
@@ -273,7 +273,7 @@ def test_a_dashboard_refund_is_deducted_although_a_refund_of_other_items_has_fai
     assert (acme.order(order_id)["amount_refundable"], stock_of(acme)) == (5492 - 2000, (7, 0))
 
 
-@pytest.mark.slow
+@pytest.mark.extended
 def test_a_pending_refund_from_the_dashboard_is_not_called_refunded(acme, stripe):
     request = requested(acme, acme.bought("pm_card_pendingRefund"))
     acme.refund_in_dashboard(stripe, request["order_id"])
@@ -291,7 +291,7 @@ def test_refunding_the_unshipped_items_is_not_called_shipping_them(acme):
     assert current(acme, request)["status_message"].endswith("The items are already refunded.")
 
 
-@pytest.mark.slow
+@pytest.mark.extended
 @pytest.mark.parametrize("earlier", [400, 999])
 def test_a_refund_before_the_request_needs_a_choice(acme, earlier):
     order_id = shipped_items(acme)

@@ -28,7 +28,7 @@ def test_accepting_takes_off_and_restocks_the_requested_unit(acme, stripe, retur
     assert (repaid["line_items"][0]["quantity_refunded"], stock_of(acme)) == (2, (8, 0))
 
 
-@pytest.mark.slow
+@pytest.mark.extended
 def test_the_replacement_of_a_requests_refund_is_for_the_requested_unit(acme, stripe):
     order_id = buy_items(acme, MUG=3)
     acme.order_action(order_id, "ship")

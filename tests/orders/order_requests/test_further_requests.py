@@ -28,6 +28,7 @@ def complain(shop, order_id, way, reason):
     return ""
 
 
+@pytest.mark.sample("mcp")
 @pytest.mark.parametrize("way", [pytest.param("mcp", marks=pytest.mark.fast), "rest", "page"])
 def test_the_merchant_sees_a_complaint_about_the_other_unit(acme, way):
     order_id = buy(acme, mugs=2, ships=True)
@@ -58,6 +59,7 @@ def test_a_complaint_beyond_the_last_unit_adds_only_its_reason(acme):
     assert (statuses[0], statuses[-1]) == (200, 409)
 
 
+@pytest.mark.extended
 def test_erasure_removes_every_reason(acme):
     order_id = buy(acme, mugs=2, ships=True)
     for reason in ("x" * 500, "Ask my sister Ida"):
@@ -84,6 +86,7 @@ def test_an_approved_or_accepted_return_never_grows(acme):
     assert (last["line_items"], last["reason"]) == (line(MUG), "Scratched")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("kind", ["cancel", "return"])
 def test_another_line_is_added_and_a_list_without_a_reason_corrects_it(acme, kind):
     order_id = buy(acme, ships=kind == "return")
@@ -105,6 +108,7 @@ def test_a_whole_list_replaces_the_pending_one_and_keeps_its_reason(acme):
     assert both["reason"] == "1 × Mug: Chipped\n2 × Mug: Another leaks"
 
 
+@pytest.mark.sample("reasons0")
 @pytest.mark.parametrize("reasons", [["Two are chipped"], ["Chipped", "Another leaks"]])
 def test_a_shorter_list_with_a_reason_may_add_or_correct_so_it_is_refused(acme, reasons):
     order_id = buy(acme, mugs=3, ships=True)
@@ -137,6 +141,7 @@ def test_a_cancellation_can_be_narrowed_with_a_reason(acme):
     assert narrowed["line_items"] == line(MUG)
 
 
+@pytest.mark.extended
 def test_a_page_that_did_not_show_the_pending_request_adds_to_it(acme):
     order_id = buy(acme, ships=True)
     link = link_of(order_id)

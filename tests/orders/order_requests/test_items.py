@@ -14,6 +14,7 @@ pytestmark = pytest.mark.slow
 
 
 class TestCancellingOneItem:
+    @pytest.mark.sample("rest")
     @pytest.mark.parametrize("way", [pytest.param("rest", marks=pytest.mark.fast), "pages"])
     def test_refunds_it_and_lets_the_others_ship(self, acme, way):
         order_id = buy(acme)
@@ -42,6 +43,7 @@ class TestCancellingOneItem:
         )
         assert acme.order_action(order_id, "ship").json()["shipments"][0]["line_items"] == line(TEE)
 
+    @pytest.mark.extended
     def test_never_voids_the_other_items(self, acme):
         order_id = buy(acme, capture="manual")
         body = {"type": "cancel", "line_items": line(MUG)}
@@ -72,6 +74,7 @@ class TestCancellingOneItem:
         assert "is closed. These items were cancelled, and not charged." in message
         assert (acme.order(order_id)["shipping_holds"], sold(acme)["MUG"]) == ([], 1)
 
+    @pytest.mark.sample("rest-shipped1")
     @pytest.mark.parametrize("shipped", [[BOOK], [BOOK, TEE]])
     @pytest.mark.parametrize("way", ["rest", "page"])
     def test_is_not_reported_as_accepted_for_an_item_that_has_shipped(self, acme, way, shipped):

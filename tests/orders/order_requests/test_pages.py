@@ -84,6 +84,7 @@ def test_the_page_offers_to_send_a_refund_that_was_not_sent(acme, stripe):
     assert "9.99 USD refunded" in manager.do(decision_path(request, "accept"))
 
 
+@pytest.mark.extended
 def test_the_form_refunds_only_the_displayed_amount(acme):
     order_id, manager = buy_items(acme), member_of(acme, "manager")
     request = requested(acme, order_id)
@@ -102,6 +103,7 @@ def test_a_shipped_order_leaves_the_queue(acme):
     assert order_id not in member_of(acme, "manager").see(QUEUE)
 
 
+@pytest.mark.extended
 def test_support_accepts_only_within_its_limit(acme):
     Merchant.objects.filter(id=acme.id).update(support_refund_limits={"usd": 1500})
     order_id, support = shipped_items(acme), staff_of("support")
@@ -130,6 +132,7 @@ def test_the_form_shows_the_deduction(acme):
     assert "Nothing was done twice" in form.send().text
 
 
+@pytest.mark.extended
 def test_the_form_asks_if_the_deduction_matters_only_for_fewer_units(acme):
     order_id, manager = shipped_items(acme), member_of(acme, "manager")
     acme.order_action(order_id, "refund", {"shipping_amount": 495})

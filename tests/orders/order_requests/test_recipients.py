@@ -29,10 +29,12 @@ def test_another_recipient_needs_the_buyer_and_a_phone_number_does_not(acme, cha
     assert decide(acme, request, "accept").status == status
 
 
+@pytest.mark.extended
 def test_an_approved_address_is_not_approved_for_another_recipient(acme):
     assert ask_for_neighbour(Assistant.of(stocked(acme)))["waiting_for"] == "buyer"
 
 
+@pytest.mark.sample("True")
 @pytest.mark.parametrize("is_upgraded", [False, True])
 def test_another_recipient_of_one_order_does_not_get_later_ones(acme, is_upgraded):
     assistant = Assistant.of(stocked(acme))

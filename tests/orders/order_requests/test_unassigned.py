@@ -37,6 +37,7 @@ def ship_beans(shop, order_id):
     assert shop.order_action(order_id, "ship", body).status == 200
 
 
+@pytest.mark.sample("amount")
 @pytest.mark.parametrize(
     "scenario", [pytest.param("amount", marks=pytest.mark.fast), "item", "dashboard"]
 )
@@ -59,6 +60,7 @@ def test_a_return_of_paid_units_is_not_reduced_by_the_uncaptured_amount(acme, st
     assert decide(acme, requested(acme, order_id, 2), "accept").json()["amount"] == 3000
 
 
+@pytest.mark.extended
 def test_a_cancellation_refunds_the_part_that_was_charged(acme, stripe):
     order_id = captured(acme, stripe, amount=3900)
     ship_beans(acme, order_id)
@@ -66,6 +68,7 @@ def test_a_cancellation_refunds_the_part_that_was_charged(acme, stripe):
     assert decide(acme, requested(acme, order_id), "accept").json()["amount"] == 900
 
 
+@pytest.mark.extended
 def test_cancelling_before_any_parcel_refunds_the_capture(acme, stripe):
     request = requested(acme, captured(acme, stripe))
 
@@ -84,6 +87,7 @@ def test_the_merchant_is_asked_whether_to_deduct_a_refund_by_amount(acme):
     assert decide(acme, request, "accept", deduct_unassigned=False).json()["amount"] == 999
 
 
+@pytest.mark.sample("999")
 @pytest.mark.parametrize("amount", [599, 999])
 def test_an_expected_amount_decides_the_deduction(acme, amount):
     request = requested(acme, shipped_items(acme), 1)
@@ -92,6 +96,7 @@ def test_an_expected_amount_decides_the_deduction(acme, amount):
     assert decide(acme, request, "accept", expected_amount=amount).json()["amount"] == amount
 
 
+@pytest.mark.sample("True-amounts0")
 @pytest.mark.parametrize(("deduct", "amounts"), [(True, [599, 999]), (False, [999, 599])])
 def test_a_resend_keeps_the_choice_and_a_refund_is_deducted_once(acme, stripe, deduct, amounts):
     order_id = shipped_items(acme)
@@ -106,6 +111,7 @@ def test_a_resend_keeps_the_choice_and_a_refund_is_deducted_once(acme, stripe, d
     assert [first.json()["amount"], second.json()["amount"]] == amounts
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("scenario", ["pending", "dashboard", "offline"])
 def test_goodwill_that_began_before_the_request_needs_a_choice(acme, stripe, scenario):
     order_id = shipped_items(

@@ -50,6 +50,7 @@ def partly_shipped(shop):
     return order_id
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("buy", "stock"), [(buy_items, 3), (partly_shipped, 2), (shipped_items, 0)]
 )

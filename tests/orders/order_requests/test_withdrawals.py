@@ -105,6 +105,7 @@ def test_a_german_buyer_withdraws_and_is_refunded_once(shop, mails):
     assert path in receipt
 
 
+@pytest.mark.sample("options1-4997")
 @pytest.mark.parametrize(("options", "amount"), [({}, 5492), ({"refund_shipping": False}, 4997)])
 def test_it_outlasts_shipments(shop, options, amount):
     order_id = buy_items(shop)
@@ -175,6 +176,7 @@ def test_a_download_without_a_mail_server(shop, settings):
     assert refunded(shop, request) == 2000
 
 
+@pytest.mark.extended
 def test_after_a_disconnection_only_the_buyer_can_withdraw(shop):
     assistant = Assistant.of(stocked(shop))
     path = assistant.buyer_pays(assistant.cart())["url"] + "/withdrawal"
@@ -199,6 +201,7 @@ def test_other_addresses_get_few_emails_and_no_link(shop):
     assert "Enter only your name." in response.text
 
 
+@pytest.mark.sample("augusta@example.org")
 @pytest.mark.usefixtures("alone", "mails")
 @pytest.mark.parametrize("email", [BUYER["email"], "augusta@example.org"])
 def test_either_address_erases_the_statement(shop, email):

@@ -409,6 +409,7 @@ class TestAPasswordReset:
         assert sign_in(email)["Location"] == "/orders/sign-in/code"
         assert thief.get("/orders/sign-in/code").url == "/orders/sign-in"
 
+    @pytest.mark.extended
     def test_response_is_the_same_for_every_email(self, acme, manager, mails, anonymous):  # noqa: F811
         removed = member_of(acme, "viewer")
         emails = [add_email(manager), add_email(removed), an_email()]

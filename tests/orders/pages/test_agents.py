@@ -1,5 +1,7 @@
 """A manager sets links, public payment settings and platforms."""
 
+import pytest
+
 from orders.api.protocols.shops import shop_of
 from orders.models import Platform
 from tests.support.shops.users import member_of
@@ -9,6 +11,7 @@ PLATFORM = {"name": "<b>shopper", "profile_url": "https://platform.example/p", "
 
 
 class TestAgentsPage:
+    @pytest.mark.extended
     def test_saves_settings_and_keeps_the_input_after_an_error(self, acme):
         manager = member_of(acme, "manager")
 

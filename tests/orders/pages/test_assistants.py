@@ -99,6 +99,7 @@ def test_only_opening_access_needs_the_password(shop):
     assert "cannot spend a budget" in page
 
 
+@pytest.mark.extended
 def test_the_agents_page_counts_assistants_and_lists_providers_that_save(rival):
     shop = open_shop("acme", handlers=("stripe", "shop_pay"))
     manager = member_of(shop, "manager")

@@ -7,6 +7,7 @@ import secrets
 from dataclasses import replace
 from datetime import timedelta
 
+import pytest
 import time_machine
 from django.test import Client
 from django.utils import timezone
@@ -87,6 +88,7 @@ class TestRevoking:
 
 
 class TestSettings:
+    @pytest.mark.extended
     def test_accepts_only_a_valid_time_zone(self, acme: Shop, manager: Client) -> None:
         path = "/orders/settings/time-zone"
         assert manager.post(path, {"time_zone": "Mars/Olympus"}).status_code == 400

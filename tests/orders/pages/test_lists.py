@@ -45,6 +45,7 @@ def link_query(match: re.Match[str] | None) -> str:
     return match[1].replace("&amp;", "&") if match else ""
 
 
+@pytest.mark.extended
 class TestPagination:
     @pytest.fixture(autouse=True)
     def small_pages(self, monkeypatch):
@@ -193,6 +194,7 @@ class TestFilters:
         assert f"<dt>{name}</dt><dd>seven</dd>" in page
         assert "<dt>channel</dt><dd>voice</dd>" in page
 
+    @pytest.mark.extended
     def test_escapes_buyer_input(self, acme: Shop, viewer: Client) -> None:
         evil = '<script>alert(1)</script>"><img src=x>'
         order = create_order(

@@ -124,6 +124,7 @@ class TestTheLink:
         assert 'data-handler="paypal"' in page
         assert "braintree" not in page  # still in test mode
 
+    @pytest.mark.extended
     def test_lasts_a_week_and_holds_no_stock(self, shop, anna):
         checkout = checkouts(shop).get(id=create_link(anna, MUG=3))
 
@@ -132,6 +133,7 @@ class TestTheLink:
         assert f"{checkout.expires_at:%Y-%m-%dT%H:%M}" in until
         assert stock_of(shop) == (3, 0)
 
+    @pytest.mark.extended
     def test_is_listed_and_copyable_until_it_is_paid(self, shop, anna):
         link = link_in(anna.do(NEW, name="Eva Roth", **quantities(MUG=1)))
         checkout_id, cart_id = checkouts(shop).get().id, open_cart(shop)
@@ -152,6 +154,7 @@ class TestTheLink:
         assert not link_in(page)
         assert stock_of(shop) == (2, 0)
 
+    @pytest.mark.extended
     def test_leaves_a_history_that_tells_the_manager_from_the_buyer(self, shop, anna):
         order = pay(shop, anna, create_link(anna, MUG=1))
         anna.do(f"/orders/{order.id}/refund", amount="5")
@@ -173,6 +176,7 @@ class TestTheLink:
         assert Tab(shop, order.checkout_id, anna.actor).link in text_of(receipt)
         assert OutboxEvent.objects.filter(merchant=shop.id, topic="sync.order.created").count() == 1
 
+    @pytest.mark.extended
     def test_charges_no_new_price_unseen_and_no_item_that_has_sold_out(self, shop, anna):
         dearer, sold_out = (
             Tab(shop, create_link(anna, **{sku: 1}), anna.actor) for sku in ("EBOOK", "MUG")
@@ -185,6 +189,7 @@ class TestTheLink:
         assert "out of stock" in sold_out.go(sold_out.pay(cards[1])["url"])
         assert shop.operations() == []
 
+    @pytest.mark.extended
     def test_is_no_repeat_of_another_customers_link(self, shop, anna):
 
         for email in ("eva@example.com", "max@example.com"):
@@ -194,6 +199,7 @@ class TestTheLink:
         assert not anomalies(shop.id, now=timezone.now())
         assert "Likely duplicates" not in anna.see("/orders/")
 
+    @pytest.mark.extended
     def test_is_not_subject_to_the_rules_for_agents(self, shop, anna):
         Merchant.objects.filter(id=shop.id).update(
             requires_confirmation=True, enforced_agents=["default", f"{anna.username}@pages"]
@@ -221,6 +227,7 @@ class TestTheLink:
         assert not link_in(anna.see(f"/orders/{checkout_id}"))
         assert "Unpaid links" not in anna.see("/orders/")
 
+    @pytest.mark.sample("removed")
     @pytest.mark.parametrize(
         "end",
         [
@@ -269,6 +276,7 @@ class TestTheForm:
         assert picks_in(found) == [("MUG", "2"), ("EBOOK", "")]
         assert "The mug" in found
 
+    @pytest.mark.extended
     def test_sells_a_connected_stores_products(self, shop, anna, http_store):  # noqa: F811
         http_store.connect(shop)
         found = anna.see(f"{NEW}?{urlencode(quantities(MUG=2) | {'search': 'poster'})}")
@@ -279,6 +287,7 @@ class TestTheForm:
         assert (order.checkout.amount_subtotal, order.checkout.shipping_amount) == (2400, 500)
         assert order.checkout.tax_amount
 
+    @pytest.mark.extended
     def test_sells_a_woocommerce_variation(self, shop, anna, woo):
         parent = woo.add_product("HOODIE", "", name="Hoodie")
         woo.add_product("HOODIE-M", "42.00", parent=parent, attributes={"Size": "M"})
@@ -366,6 +375,7 @@ class TestTheForm:
         assert not checkouts(acme).exists()
 
 
+@pytest.mark.extended
 def test_only_the_shops_managers_get_or_cancel_a_link(shop, anna):
     checkout_id, form = create_link(anna, MUG=1), anna.form(NEW, **quantities(MUG=1))
     viewer, rival = member_of(shop, "viewer"), member_of(open_shop("rival"), "manager")
@@ -382,6 +392,7 @@ def test_only_the_shops_managers_get_or_cancel_a_link(shop, anna):
     assert checkouts(shop).get().status == "open"
 
 
+@pytest.mark.extended
 def test_the_customer_corrects_the_name_that_the_manager_heard(shop, anna):
     link = link_in(anna.do(NEW, name="Aida Bayer", **quantities(MUG=1)))
 
@@ -395,6 +406,7 @@ def test_the_customer_corrects_the_name_that_the_manager_heard(shop, anna):
     assert pay(shop, anna, checkout_id).buyer["name"] == "Ada Buyer"
 
 
+@pytest.mark.extended
 def test_an_agent_cannot_change_a_link(shop, anna):
     checkout_id = create_link(anna, MUG=1)
 
@@ -402,6 +414,7 @@ def test_an_agent_cannot_change_a_link(shop, anna):
     assert pay(shop, anna, checkout_id).amount_total == 1500
 
 
+@pytest.mark.extended
 def test_guessing_codes_is_limited_as_for_a_guest(shop, anna, settings):
     settings.SARVEX_GUEST_RATE_LIMIT = 1
     tab = Tab(shop, create_link(anna, MUG=1), anna.actor)

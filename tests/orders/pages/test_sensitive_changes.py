@@ -72,6 +72,7 @@ def team(acme):
 
 
 class TestEachChange:
+    @pytest.mark.extended
     def test_of_the_provider_or_store(self, team, rival, http_store, mails):
         team.change(STRIPE, ", and was acct_", secret_key=rival.account, confirmed="on")
         [mail] = received(mails, team.emails[0])
@@ -100,6 +101,7 @@ class TestEachChange:
         team.change(path, "bot: enabled", status="enabled", **fields)
         team.change(f"{path}/remove", "removed the agent platform")
 
+    @pytest.mark.extended
     def test_of_access_without_a_key(self, team, acme):
         team.change_without_password("/orders/agents/assistants", buyers="on")
         team.change("/orders/agents/assistants", "without credentials", guests="on", buyers="on")
@@ -134,6 +136,7 @@ class TestEachChange:
         team.change("/orders/team/invitations", email, **row_form(email, "resend"))
         team.change_without_password("/orders/team/invitations", **row_form(email, "revoke"))
 
+    @pytest.mark.extended
     def test_of_mandates_and_cards(self, team, acme):
         base, card = "/orders/spending", new_card(acme)
         mandate, terms = f"{base}/mandates/{card.mandate}", {"agent": "default", "currency": "usd"}
@@ -152,6 +155,7 @@ class TestEachChange:
         team.change(f"{mandate}/resume", "resumed")
         team.change(f"{mandate}/replace", "created the mandate", **terms)
 
+    @pytest.mark.extended
     def test_of_limits(self, team, acme):
         mandate = new_mandate(acme, max_total=10000)
         path = f"/orders/spending/mandates/{mandate}/change"
@@ -176,6 +180,7 @@ class TestEachChange:
         team.change(f"/orders/spending/approvals/{request}/approve", "approved")
         team.change("/orders/settings/confirmations", "approvals", confirmations="optional")
 
+    @pytest.mark.extended
     def test_by_staff(self, team, acme):
         path, staff = f"/admin/orders/merchant/{acme.id}", provider_admin()
         team.change(f"{path}/providers/stripe/", "Stripe", by=staff, webhook_secret="whsec_new")
@@ -199,7 +204,7 @@ class TestEachChange:
 
 
 class TestSilencingAManager:
-    @pytest.mark.sample("remove")
+    @pytest.mark.extended
     @pytest.mark.parametrize("action", ["remove", "role"])
     def test_notifies_them_and_keeps_their_queued_notices(self, team, mails, action):
         team.change("/orders/keys/new", "API key", role="agent")
@@ -220,6 +225,7 @@ class TestSilencingAManager:
         assert sorted(mail.recipient for mail in notices) == team.emails
 
 
+@pytest.mark.extended
 class TestAWrongPassword:
     def test_keeps_the_input_and_is_not_repeated(self, team, caplog):
         fields = {"description": "typed-name", "agent": "default", "currency": "usd"}

@@ -228,6 +228,7 @@ class TestEveryPage:
                 assert response.status_code == 403, name
                 assert b"No merchant account" in response.content
 
+    @pytest.mark.extended("viewer")
     @pytest.mark.parametrize("role", ["viewer", "shipper"])
     def test_enforces_roles(self, acme, stripe, role):
         order_id = acme.bought()
@@ -371,6 +372,7 @@ class TestAnError:
         response = Client().get("/order/none")
         assert response.headers["Content-Type"] == "application/problem+json"
 
+    @pytest.mark.extended
     def test_invalid_cursor_returns_400(self, manager: Client) -> None:
         for cursor in ("x", "AAAA", "MjAyNi0xMi0wMSBh", "%00", "\u0000"):
             response = manager.get("/orders/", {"after": cursor})

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
@@ -18,6 +19,7 @@ DISPLAYED_TABLES = (
 )
 
 
+@pytest.mark.extended
 def test_a_page_reads_everything_in_one_repeatable_read_transaction(acme):
     order_id, staff, manager = acme.bought(), staff_of("finance"), member_of(acme, "manager")
     book()  # or Totals would do so before it reads

@@ -28,8 +28,8 @@ def refund_in_dashboard(shop: Shop, stripe: SandboxControl, order_id: str) -> No
     shop.post_events(stripe, "refund.created")
 
 
+@pytest.mark.extended
 class TestRefundInProgress:
-    @pytest.mark.sample("refund_with_lost_response-Being checked")
     @pytest.mark.parametrize(
         ("refund", "state"),
         [
@@ -67,6 +67,7 @@ class TestRefundInProgress:
 
 
 class TestDashboardRefund:
+    @pytest.mark.extended
     def test_is_pending_until_the_bank_confirms_it(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
@@ -86,6 +87,7 @@ class TestDashboardRefund:
 
 
 class TestReversedRefund:
+    @pytest.mark.extended
     def test_is_shown_as_failed(self, acme: Shop, stripe: SandboxControl, manager: Client) -> None:
         order_id = acme.bought()
         refund = acme.order_action(order_id, "refund").json()
@@ -119,6 +121,7 @@ class TestAnOrderThatIsBeingRefunded:
             other = refunding if expected == paid else paid
             assert (other in page, other in export) == (False, False), query
 
+    @pytest.mark.extended
     def test_ships_only_with_an_override(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
@@ -136,6 +139,7 @@ class TestAnOrderThatIsBeingRefunded:
 
 
 class TestPendingRefund:
+    @pytest.mark.extended
     def test_is_not_shown_as_an_unknown_outcome(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
@@ -176,6 +180,7 @@ class TestUnknownCapture:
 
 
 class TestFailedAndCompletedRefunds:
+    @pytest.mark.extended
     def test_failure_is_shown_until_the_refund_is_repeated(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
@@ -206,6 +211,7 @@ class TestFailedAndCompletedRefunds:
 
         assert "Refund failed: 35.00 USD has not reached the buyer." in page
 
+    @pytest.mark.extended
     def test_refund_that_never_reached_the_provider_is_shown_as_failed(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
@@ -220,6 +226,7 @@ class TestFailedAndCompletedRefunds:
 
         assert "Refund failed: 10.00 USD has not reached the buyer." in page
 
+    @pytest.mark.extended
     def test_dashboard_refund_covers_a_failed_refund(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
@@ -232,6 +239,7 @@ class TestFailedAndCompletedRefunds:
 
         assert "Refund it again" not in manager.get(f"/orders/{order_id}").content.decode()
 
+    @pytest.mark.extended
     def test_full_refund_leaves_nothing_refundable(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
@@ -249,6 +257,7 @@ class TestFailedAndCompletedRefunds:
 
 
 class TestRetriedRefund:
+    @pytest.mark.extended
     def test_does_not_prompt_another_retry(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:
@@ -265,6 +274,7 @@ class TestRetriedRefund:
 
 
 class TestPartialCapture:
+    @pytest.mark.extended
     def test_shows_the_captured_amount(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:

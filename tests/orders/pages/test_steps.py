@@ -13,6 +13,7 @@ from tests.support.shops.users import member_of
 
 
 class TestARefund:
+    @pytest.mark.extended
     def test_rejects_decimals_in_a_zero_decimal_currency(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -47,6 +48,7 @@ class TestARefund:
 
 
 class TestADisputedOrder:
+    @pytest.mark.extended
     def test_offers_evidence_instead_of_shipping(
         self, acme: Shop, stripe: SandboxControl, manager: Client
     ) -> None:

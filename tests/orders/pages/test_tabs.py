@@ -2,6 +2,8 @@
 
 import re
 
+import pytest
+
 from tests.support.shops.users import member_of
 from tests.support.spending.confirmations import new_intent
 
@@ -13,6 +15,7 @@ def tabs(user, path):
     return tuple(re.findall(r"<a [^>]*>([^<]*?) ?<", part) for part in (visible, more))
 
 
+@pytest.mark.extended
 def test_work_queues(acme):
     viewer = member_of(acme, "viewer")
     acme.bought()

@@ -43,6 +43,7 @@ def manager(acme):
     return member_of(acme, "manager")
 
 
+@pytest.mark.sample("agents/assistants-first4-second4", "setup/providers/stripe-first6-second6")
 @pytest.mark.parametrize(
     ("path", "first", "second"),
     [
@@ -79,6 +80,7 @@ def test_order_emails(acme, manager):
     assert shows(save_from_two_tabs(manager, path, *edits, action=f"{path}/emails"), *edits)
 
 
+@pytest.mark.extended
 def test_the_back_office(acme):
     edits = {"tax_number": "DE123"}, {"support_email": "help@shop.example"}
     path = f"/admin/orders/merchant/{acme.id}/emails/"
@@ -97,6 +99,7 @@ def test_a_published_feed(manager):
     assert shows(save_from_two_tabs(manager, path, *(edit | publish for edit in edits)), *edits)
 
 
+@pytest.mark.extended
 def test_a_feed_keeps_an_edit_while_its_brand_is_chosen(acme, manager):
     path = f"{BASE}/feed"
     add(acme, brand="")
@@ -137,6 +140,7 @@ def test_a_double_click_saves_a_price_after_a_sale_has_expired(acme, manager):
     assert [manager.send(path, form).status_code for _ in range(2)] == [200, 200]
 
 
+@pytest.mark.extended
 def test_countries_are_shown_again_if_they_have_changed(acme, manager):
     options = ShippingOption.objects.filter(merchant=acme.id)
     option = options.create(merchant_id=acme.id, name="Post", amount=5, countries=["DE", "RU"])

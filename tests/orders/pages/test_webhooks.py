@@ -149,6 +149,7 @@ class TestAnEndpoint:
         assert shop.received == []
         assert "when the endpoint is enabled" in page
 
+    @pytest.mark.extended
     def test_resends_events_since_a_time_in_the_merchants_time_zone(
         self, acme: Shop, manager: Client
     ) -> None:
@@ -236,6 +237,7 @@ class TestADisabledEndpoint:
         assert "The endpoint is enabled." in enabled
         assert "No events are being sent to" not in manager.get("/orders/").text
 
+    @pytest.mark.extended
     def test_shows_no_banner_if_a_manager_disabled_it(self, acme: Shop, manager: Client) -> None:
         endpoint = create_endpoint(acme)
 

@@ -52,6 +52,7 @@ class TestInvoice:
         assert sorted(response.status for response in responses) == [200] + [409] * 5
         assert len(connect(acme).transfers()) == 1
 
+    @pytest.mark.extended
     @pytest.mark.parametrize(
         ("status", "final_status"), [("UNCLAIMED", "RETURNED"), ("SUCCESS", "REFUNDED")]
     )
@@ -99,6 +100,7 @@ class TestAfterARestore:
 
 
 class TestAfterGoingLive:
+    @pytest.mark.extended
     def test_a_test_payout_does_not_block_the_real_one(self, paypal_payee):
         payee, shop = paypal_payee, paypal_payee.shop
         payee.pay("lost")

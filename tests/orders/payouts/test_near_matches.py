@@ -39,6 +39,7 @@ def test_three_spellings_of_an_invoice_are_one_transfer(acme):
     assert (transfers(acme), payee.spent_and_held()) == (2, (5000, 0))
 
 
+@pytest.mark.sample("Rent January 2027-Rent Jan 2027-Rent February 2027")
 @pytest.mark.parametrize(
     ("first", "again", "following"),
     [
@@ -121,6 +122,7 @@ def test_waits_across_keys_mandates_and_a_suppliers_accounts(acme):
     assert transfers(acme) == 3
 
 
+@pytest.mark.extended
 def test_waits_for_another_amount_only_under_the_same_reference(acme):
     payee = new_payee(acme)
     payee.pay("INV-1001")

@@ -58,6 +58,7 @@ def repeat(shop, operation_id, *, key="", reason="No batch in the dashboard", **
 
 
 class TestPayout:
+    @pytest.mark.extended
     def test_is_pending_until_its_item_succeeds(self, shop, payee):
         key = new_key()
         first = payee.pay(key=key)
@@ -70,6 +71,7 @@ class TestPayout:
         assert payee.pay(key=key).status == 200
         assert [batch["sender_batch_id"] for batch in batches(shop)] == [first.json()["id"]]
 
+    @pytest.mark.sample("RETURNED-failed-returned-0-202")
     @pytest.mark.parametrize(
         ("item", "status", "reason", "held", "second"),
         [
@@ -157,6 +159,7 @@ class TestLostResponse:
 
         assert (payee.statuses(), payee.spent_and_held()) == (["paid"], (2500, 0))
 
+    @pytest.mark.extended
     def test_that_staff_marked_as_failed_is_held_again_by_an_unclaimed_item(self, shop, payee):
         shop.provider().configure(payout_status="UNCLAIMED")
         resolve(shop, unknown(payee, "drop_after"), "failed")
@@ -234,6 +237,7 @@ class TestBatch:
 
 
 class TestRepeat:
+    @pytest.mark.sample("drop_after")
     @pytest.mark.parametrize("fault", ["drop_before", "drop_after"])
     def test_pays_exactly_once_and_is_audited(self, shop, payee, fault):
         repeat(shop, unknown(payee, fault))

@@ -59,7 +59,7 @@ def wait(monkeypatch):
     return wait
 
 
-@pytest.mark.slow
+@pytest.mark.extended
 def test_recipient_finishes_with_a_new_link(acme, created, emailed):
     User.objects.filter(username=member_of(acme, "manager").username).update(email="m@example.com")
 

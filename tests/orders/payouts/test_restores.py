@@ -31,6 +31,7 @@ def held(shop):
 
 
 class TestLostTransfer:
+    @pytest.mark.sample("False")
     @pytest.mark.parametrize("same_key", [True, False])
     def test_is_adopted_instead_of_paid_again(self, acme, payee, lost, key, same_key):
         assert (reconcile(acme), held(acme)) == (["orphan_payout"], [lost])
@@ -68,6 +69,7 @@ class TestLostTransfer:
 
 
 class TestLostPayPalPayout:
+    @pytest.mark.sample("reconcile")
     @pytest.mark.parametrize("find", [Shop.catch_up, reconcile])
     def test_is_adopted_after_a_webhook_or_reconciliation(self, paypal_payee, find):
         shop = paypal_payee.shop

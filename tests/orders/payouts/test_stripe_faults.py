@@ -29,6 +29,7 @@ def unsent_operation(payee, key=""):
 
 
 class TestLostResponse:
+    @pytest.mark.sample("empty")
     @pytest.mark.parametrize("fault", LOST_RESPONSES)
     def test_holds_everything_until_a_retry_finds_the_transfer(self, acme, payee, fault):
         connect(acme).fault(fault, kind="payout")
@@ -107,6 +108,7 @@ class TestRequestThatNeverArrived:
 
 
 class TestLateTransfer:
+    @pytest.mark.extended
     def test_holds_its_reference_and_is_marked_paid_without_resending(self, acme, payee):
         key = new_key()
         transfer = transfer_late(payee, unsent_operation(payee, key))

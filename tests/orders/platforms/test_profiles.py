@@ -167,6 +167,7 @@ class TestFetchedProfile:
                 platform_profile(url, merchant_id=acme.id)
         assert host.requests == []
 
+    @pytest.mark.extended
     def test_evicts_the_oldest_and_is_pruned(self, alone, acme, host, wait, monkeypatch):
         monkeypatch.setattr(profiles, "MAX_FETCHED_PROFILES", 2)
         run("set_platform", acme.id, "known", f"--profile-url={host.url}?0")

@@ -84,6 +84,7 @@ def test_prints_names_verbatim_or_flags_unprintable_characters(acme, stripe):
     assert markup in text_of(files["evidence.html"].decode())
 
 
+@pytest.mark.extended
 def test_shortens_a_long_order_to_the_page_limit_and_still_adds_up(acme, stripe):
     lines = [
         {"name": f"Item {index} " + "with a long name " * 10, "quantity": 1, "unit_amount": 100}
@@ -104,6 +105,7 @@ def test_shortens_a_long_order_to_the_page_limit_and_still_adds_up(acme, stripe)
     assert "Item 499" in files["evidence.html"].decode()
 
 
+@pytest.mark.sample("1")
 @pytest.mark.parametrize("seed", range(12))
 def test_any_order_has_a_pdf(acme, stripe, seed):
     """The first has a cell that is slightly taller than a page."""

@@ -28,6 +28,7 @@ def order_id(acme, stripe):
 
 
 class TestTheBuyer:
+    @pytest.mark.extended
     def test_pays_the_listed_prices(self, acme, stripe):
         stock_shelves(acme)
         add_public_keys(acme)

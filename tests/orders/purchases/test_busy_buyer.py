@@ -91,6 +91,7 @@ def with_rows_read(run_query: Callable[[], Any]) -> tuple[Any, int]:
         return result, cursor.fetchone()[0] - before
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("carts", [1, ORDERS - 2])
 def test_each_order_is_read_a_few_times(acme: Shop, carts: int) -> None:
     create_orders(acme, ORDERS, carts=carts)
@@ -146,6 +147,7 @@ def test_many_new_orders_are_matched_with_the_whole_day(acme, monkeypatch, carts
     assert recent == expected
 
 
+@pytest.mark.extended
 def test_a_shared_phone_matches_only_an_order_without_another_email(acme: Shop) -> None:
     # Only the fourth newest has no email. The others each have their own email and name.
     create_orders(
@@ -166,6 +168,7 @@ def test_a_shared_phone_matches_only_an_order_without_another_email(acme: Shop) 
     )
 
 
+@pytest.mark.extended
 def test_a_connections_new_cart_is_compared_with_its_newest_matching_orders(acme: Shop) -> None:
     order, actor = create_orders(acme, ORDERS, carts=2), a_connection(acme).actor
     Order.objects.filter(merchant=acme.id).update(actor=actor)

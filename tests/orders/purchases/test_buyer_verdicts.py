@@ -20,6 +20,7 @@ BUYER = {"email": "zoe@example.com"}
 
 
 class TestBuyerVerdict:
+    @pytest.mark.extended
     def test_is_unknown_while_another_purchase_has_an_unknown_outcome(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -46,6 +47,7 @@ class TestBuyerVerdict:
 
         assert buyer_verdict(order).verdict == "not_known"
 
+    @pytest.mark.extended
     def test_reports_the_same_purchase_under_another_key(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:

@@ -99,6 +99,7 @@ def listed(merchant: Merchant, *, scanned_at: datetime | None = None) -> dict[st
     return {anomaly.order_ids[1]: anomaly.order_ids[0] for anomaly in found}
 
 
+@pytest.mark.sample("1")
 @pytest.mark.parametrize("seed", range(3))
 def test_every_entry_point_agrees_with_the_model(seed: int, monkeypatch) -> None:
     merchant = a_merchant()
@@ -146,6 +147,7 @@ UNRELATED = {
 }
 
 
+@pytest.mark.sample("other prices")
 @pytest.mark.parametrize("between", UNRELATED)
 def test_a_busy_buyers_other_orders_do_not_hide_a_duplicate(between: str, monkeypatch) -> None:
     monkeypatch.setattr(matching_orders, "MAX_NEIGHBOURS", 2)

@@ -112,6 +112,7 @@ class TestAWrongAmount:
         assert status(acme, checkout).startswith("Authorised 89.00 USD in error, voided.")
         assert "Authorised 89.00 USD in error, voided" in history.check()
 
+    @pytest.mark.sample("")
     @pytest.mark.parametrize("reference", ["", "pi_another"])
     def test_is_not_voided_by_a_decline_that_does_not_name_it(self, acme, stripe, reference):
         checkout, operation = overcharged(acme)
@@ -161,6 +162,7 @@ class TestAWrongAmount:
 
         assert status(acme, checkout).startswith(f"{REFUNDED}.")
 
+    @pytest.mark.extended
     def test_in_a_former_account_is_not_released_without_a_warning(self, acme, stripe):
         _, operation = overcharged(acme)
         acme.let_time_pass(120)

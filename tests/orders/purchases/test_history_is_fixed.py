@@ -16,6 +16,7 @@ from tests.support.shops.users import staff_of
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.extended
 def test_throughout_the_order_lifecycle(acme: Shop, stripe: SandboxControl) -> None:
     checkout = acme.checkout(capture="manual", **addressed({"buyer": {"email": "zoe@example.com"}}))
     history = History(checkout)

@@ -69,6 +69,7 @@ def double_charge_check(order: Order) -> DoubleChargeResult:
     return was_charged_twice(purchases_of([order.checkout])[0])
 
 
+@pytest.mark.extended
 def test_every_view_agrees_on_the_same_buyer(acme: Shop) -> None:
     start = timezone.now().replace(year=2000)
     pairs = {
@@ -93,6 +94,7 @@ def test_every_view_agrees_on_the_same_buyer(acme: Shop) -> None:
         assert views == [name in SAME] * len(views), name
 
 
+@pytest.mark.extended
 def test_the_headline_warns_until_it_is_dismissed(acme: Shop) -> None:
     first, second = (buy(acme, metadata={"merchant_order_id": n}) for n in ("W-1", "W-2"))
     manager = member_of(acme, "manager")
@@ -117,6 +119,7 @@ def test_the_headline_warns_until_it_is_dismissed(acme: Shop) -> None:
     assert double_charge_check(first).sentence == "No. 35.00 USD was charged once."
 
 
+@pytest.mark.extended
 def test_a_payment_of_unknown_outcome_is_matched_without_an_email(acme: Shop) -> None:
     order = buy(acme)
     details = {name: value for name, value in ZOE.items() if name != "pm"}
@@ -149,6 +152,7 @@ class TestARefundedDuplicate:
         acme.order_action(first.id, "refund")
         assert double_charge_check(first).sentence == "Yes; both charges were refunded."
 
+    @pytest.mark.sample("changes2-refund-Yes; the refund of the first charge is pending.")
     @pytest.mark.parametrize(
         ("changes", "action", "sentence"),
         [

@@ -48,6 +48,7 @@ def test_a_dispute_under_review_asks_for_no_response(
     assert "Respond" not in member_of(acme, "viewer").see(f"/orders/{order_id}")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("found_by", ["event", "capture"])
 def test_an_expired_authorisation_is_reported_as_expired(
     acme: Shop, stripe: SandboxControl, found_by: str

@@ -96,6 +96,7 @@ def checkouts_without_orders(shop: Shop, stripe: SandboxControl) -> dict[str, St
 
 
 class TestOrderStates:
+    @pytest.mark.extended
     def test_match_the_expected_states_and_filters(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -161,6 +162,7 @@ class TestStatesAfterARestore:
         found = orders_in(rows, [StatusFlag.CHARGED_TWICE], merchants=[acme.id])
         assert [order.checkout_id for order in found] == [checkout]
 
+    @pytest.mark.extended
     def test_cancelled_order_may_have_a_lost_payment(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

@@ -14,6 +14,7 @@ pytestmark = pytest.mark.slow
 
 
 class TestRequestLookUp:
+    @pytest.mark.extended
     def test_finds_a_purchase_by_each_of_its_ids(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
@@ -40,6 +41,7 @@ class TestRequestLookUp:
         assert verdict.headline == "No payment was attempted."
         assert verdict.sentences == ["The checkout of 35.00 USD is open."]
 
+    @pytest.mark.extended
     def test_finds_an_unknown_charge_by_order_number_or_email(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

@@ -34,6 +34,7 @@ def timeline_of(order: Order) -> list[HistoryEntry]:
 
 
 class TestATimeline:
+    @pytest.mark.extended
     def test_is_chronological(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = acme.checkout(), new_key()
         acme.complete(checkout, key)
@@ -77,6 +78,7 @@ class TestATimeline:
         assert repeats[0].detail.startswith("Each of them: a retry that got the same response")
         assert len(set(repeats[0].data["requests"])) == 3
 
+    @pytest.mark.extended
     def test_explains_a_rejection_without_the_fields_of_the_api(self, acme: Shop) -> None:
         order = Order.objects.get(id=acme.bought())
         tee = {"line_items": [{"index": 0, "quantity": 1}]}
@@ -95,6 +97,7 @@ class TestATimeline:
             "This order already has a recent refund of 5.00 USD. Nothing was refunded.",
         ]
 
+    @pytest.mark.extended
     def test_includes_declines_and_later_actions(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout = acme.checkout(**addressed({}))
         acme.complete(checkout, new_key(), "pm_card_chargeDeclined")
@@ -129,6 +132,7 @@ class TestATimeline:
             "external",
         }
 
+    @pytest.mark.extended
     def test_marks_system_entries_as_technical(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
         acme.order_action(order_id, "refund", {"reason": "Too small"})
@@ -159,6 +163,7 @@ class TestATimeline:
         assert len([entry for entry in entries if entry.title == "35.00 USD paid"]) == 1
         assert not [entry for entry in entries if other in (entry.reference, entry.detail)]
 
+    @pytest.mark.extended
     def test_query_count_is_constant(self, acme: Shop, stripe: SandboxControl) -> None:
         counts = []
         for times in (1, 6):
@@ -177,6 +182,7 @@ class TestATimeline:
 
 
 class TestMoney:
+    @pytest.mark.extended
     def test_separates_refunded_held_and_refundable_amounts(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -238,6 +244,7 @@ class TestAttention:
 
         assert attention == self.CLEAR
 
+    @pytest.mark.extended
     def test_reports_the_size_and_age_of_each_backlog(self, acme: Shop, rival: Shop) -> None:
         now = timezone.now()
         hour = timedelta(hours=1)
@@ -267,6 +274,7 @@ class TestAttention:
         assert overall.indeterminate.count >= 1
         assert overall.dead_lettered.count >= 1
 
+    @pytest.mark.extended
     def test_counts_anomalies_by_kind(self, acme: Shop, stripe: SandboxControl) -> None:
         for _ in range(3):
             acme.complete(acme.checkout(buyer={"email": "zoe@example.com"}), new_key())

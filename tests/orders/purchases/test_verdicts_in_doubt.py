@@ -60,6 +60,7 @@ class TestAVerdict:
         assert payment in verdict.sentence
         assert "may have moved money" in verdict.sentence
 
+    @pytest.mark.extended
     def test_reused_key_includes_all_of_its_operations(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -97,6 +98,7 @@ class TestAVerdict:
         assert verdict.verdict == "not_known"
         assert unknown["id"] in verdict.sentence
 
+    @pytest.mark.extended
     def test_failed_refund_does_not_clear_a_duplicate(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -109,6 +111,7 @@ class TestAVerdict:
 
         assert buyer_verdict(Order.objects.get(id=second)).verdict == "likely_duplicates"
 
+    @pytest.mark.extended
     def test_reports_a_capture_after_an_incorrectly_resolved_void(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -132,6 +135,7 @@ class TestAVerdict:
         assert "35.00 USD captured" in verdict.sentences[-2]
         assert states_of_orders([order])[order.id].tone == "bad"
 
+    @pytest.mark.extended
     def test_names_an_order_recovered_under_another_key(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -154,6 +158,7 @@ class TestAVerdict:
 
 
 class TestAKeyThatChargedNothing:
+    @pytest.mark.extended
     def test_reports_an_unknown_outcome_under_another_key(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -255,6 +260,7 @@ class TestAVerdictAfterARestore:
         assert verdict.verdict == "not_known"
         assert payment in verdict.sentence
 
+    @pytest.mark.extended
     def test_is_unknown_until_the_gap_is_reconciled(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

@@ -69,6 +69,7 @@ class TestAMerchantStaysClosed:
         assert (early.status, response.status) == (503, 200)
         assert stripe.summary(acme.account).refunds == 1
 
+    @pytest.mark.extended
     def test_without_affecting_others_while_its_providers_list_is_malformed(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
@@ -82,6 +83,7 @@ class TestAMerchantStaysClosed:
         assert acme.id in error
         assert rival.id not in error
 
+    @pytest.mark.extended
     def test_until_the_lost_period_is_reconciled_despite_a_wrong_database_clock(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -114,6 +116,7 @@ class TestAMerchantStaysClosed:
             assert (response.status, response.json()["code"]) == (503, "service_unavailable")
 
 
+@pytest.mark.extended
 class TestOrderFromBeforeTheLostPeriod:
     def test_syncs_payment_changes_from_the_lost_period(
         self, acme: Shop, stripe: SandboxControl
@@ -133,7 +136,6 @@ class TestOrderFromBeforeTheLostPeriod:
         assert acme.order(authorised)["payment"]["status"] == "captured"
         assert acme.order(disputed)["amount_disputed"] == 0
 
-    @pytest.mark.sample("False")
     @pytest.mark.parametrize("is_being_captured", [False, True])
     def test_does_not_reopen_its_checkout_if_a_void_may_be_lost(
         self, acme: Shop, stripe: SandboxControl, is_being_captured: bool
@@ -174,6 +176,7 @@ class TestOrderRefundedInTheLostPeriod:
         assert acme.order_action(order_id, "ship").json()["code"] == "invalid_transition"
         assert "Refunded: 35.00 USD" in member_of(acme, "manager").see(f"/orders/{order_id}")
 
+    @pytest.mark.extended
     def test_cannot_be_confirmed_before_reconciliation(self, stripe: SandboxControl) -> None:
         shop = open_shop("careful", confirm="manual")
         order_id = shop.bought()
@@ -189,6 +192,7 @@ class TestOrderRefundedInTheLostPeriod:
 
 
 class TestRefundedLostPurchase:
+    @pytest.mark.sample("False")
     @pytest.mark.parametrize("is_found_first", [True, False])
     def test_is_recovered_as_a_refunded_order(
         self, acme: Shop, stripe: SandboxControl, is_found_first: bool

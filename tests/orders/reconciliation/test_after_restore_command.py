@@ -17,6 +17,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("alone")]
 
 
 class TestAfterARestore:
+    @pytest.mark.extended
     def test_no_money_moves_until_the_lost_period_is_reconciled(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -43,6 +44,7 @@ class TestAfterARestore:
         assert acme.complete(fresh, new_key()).status == 200
         assert stripe.summary(acme.account).charges == 3
 
+    @pytest.mark.extended
     def test_only_the_unreadable_provider_stays_paused(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
@@ -60,6 +62,7 @@ class TestAfterARestore:
         assert acme.id not in after_restore()[1]
         assert acme.complete(acme.checkout(), new_key()).status == 200
 
+    @pytest.mark.extended
     def test_the_list_of_another_account_proves_nothing(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -72,6 +75,7 @@ class TestAfterARestore:
         acme.set_stripe_key(acme.account)
         assert acme.id not in after_restore()[1]
 
+    @pytest.mark.extended
     def test_new_events_are_numbered_after_the_lost_ones(self, acme: Shop) -> None:
         merchant = Merchant.objects.get(id=acme.id)
         acme.bought()

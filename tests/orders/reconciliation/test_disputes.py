@@ -13,7 +13,7 @@ pytestmark = pytest.mark.slow
 
 
 class TestADispute:
-    @pytest.mark.sample("needs_response-0")
+    @pytest.mark.extended
     @pytest.mark.parametrize(
         ("status", "refundable"),
         [("needs_response", 0), ("lost", 0), ("won", 3500)],
@@ -59,6 +59,7 @@ class TestADispute:
         assert not inquiry_overlaps
         assert ExternalMovement.objects.get(order_id=order_id).overlaps
 
+    @pytest.mark.extended
     def test_of_a_partial_amount_holds_the_total_because_the_provider_allows_no_refund(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -94,6 +95,7 @@ class TestADispute:
             "won",
         ]
 
+    @pytest.mark.extended
     def test_after_a_refund_through_sarvex_is_flagged(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:

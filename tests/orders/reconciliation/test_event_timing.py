@@ -52,6 +52,7 @@ def hand_off(shop, checkout):
 
 
 class TestAnEventBeforeTheResponse:
+    @pytest.mark.sample("pm_card_pendingRefund")
     @pytest.mark.parametrize("card", ["pm_card_visa", "pm_card_pendingRefund"])
     def test_fails_the_refund(self, acme, stripe, card):
         order_id = acme.bought(card)
@@ -84,6 +85,7 @@ class TestAnEventBeforeTheResponse:
 
         assert state(acme, response.result().json()["order_id"]) == ("cancelled", "voided")
 
+    @pytest.mark.sample("True-succeeded")
     @pytest.mark.parametrize(("succeed", "status"), [(True, "succeeded"), (False, "failed")])
     def test_ends_the_hand_off(self, acme, stripe, succeed, status):
         with slow_response(stripe, acme, partial(hand_off, acme, acme.checkout())):

@@ -154,6 +154,7 @@ CAPTURED_CASES: list[tuple[str, dict[str, Any], tuple[int, int, int, int], list[
 
 
 class TestProviderReport:
+    @pytest.mark.sample("captured in no currency", "nothing captured")
     @pytest.mark.parametrize(
         ("provider_state", "captured", "expected_anomalies"),
         [pytest.param(*row, id=label) for label, *row in AUTHORISED_CASES],
@@ -177,6 +178,7 @@ class TestProviderReport:
         assert order["status"] == ("confirmed" if captured else "created")
         assert anomalies(acme) == expected_anomalies
 
+    @pytest.mark.sample("a refund of nothing", "more captured since")
     @pytest.mark.parametrize(
         ("provider_state", "amounts", "expected_anomalies"),
         [pytest.param(*row, id=label) for label, *row in CAPTURED_CASES],
@@ -255,6 +257,7 @@ class TestProviderReport:
 
 
 class TestOvercapture:
+    @pytest.mark.extended
     def test_is_recorded_shown_and_fully_refundable(self, stripe: SandboxControl) -> None:
         shop = open_shop("overcapture")
         order_id = shop.bought(capture="manual")

@@ -25,7 +25,7 @@ def compare(request, acme):
 
 
 class TestReconciliation:
-    @pytest.mark.sample("nightly")
+    @pytest.mark.extended
     def test_finds_nothing_and_keeps_the_hand_off(self, acme, stripe, compare):
         stripe.configure_account(acme.account, legacy_partial_capture=True)
         checkout = acme.checkout()
@@ -42,6 +42,7 @@ class TestReconciliation:
         stripe.authenticate(intent)
         assert hand_off(acme, checkout).status == 200
 
+    @pytest.mark.extended
     def test_accepts_a_pending_refund_together_with_an_unsent_refund(self, acme):
         order_id = acme.bought("pm_card_pendingRefund")
         acme.order_action(order_id, "refund", {"amount": 1000})
@@ -62,6 +63,7 @@ class TestReconciliation:
         assert hand_off(acme, checkout).status == 200
         assert stripe.summary(acme.account).charges == 1
 
+    @pytest.mark.extended
     def test_keeps_the_reason_of_a_pending_dashboard_refund(self, acme, stripe):
         order_id = acme.bought()
         stripe.configure_account(acme.account, insufficient_balance=True)

@@ -38,6 +38,7 @@ def verdict_of(order_id: str) -> Verdict:
 
 
 class TestReconcilingWithTheProvider:
+    @pytest.mark.extended
     def test_finds_nothing_if_the_records_match(self, acme: Shop, stripe: SandboxControl) -> None:
         acme.order_action(acme.bought(), "refund", {"amount": 1000})
         acme.order_action(acme.bought(capture="manual"), "void")
@@ -50,6 +51,7 @@ class TestReconcilingWithTheProvider:
             "3 payments read, 3 of them made through Sarvex; 0 to review"
         ]
 
+    @pytest.mark.extended
     def test_needs_no_review_for_a_pending_refund(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
         assert acme.order_action(order_id, "refund", {"amount": 1000}).status == 202
@@ -93,6 +95,7 @@ class TestReconcilingWithTheProvider:
                 "3 payments read, 1 of them made through Sarvex; 0 to review"
             ]
 
+    @pytest.mark.extended
     def test_reports_and_holds_a_charge_that_was_recorded_as_declined(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -109,6 +112,7 @@ class TestReconcilingWithTheProvider:
         kinds = [anomaly["kind"] for anomaly in acme.get("{m}/anomalies").json()["data"]]
         assert "charge_without_order" in kinds
 
+    @pytest.mark.extended
     def test_syncs_changes_that_no_event_reported(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
         payment = acme.order(order_id)["payment"]["reference"]
@@ -121,6 +125,7 @@ class TestReconcilingWithTheProvider:
         assert acme.order(order_id)["amount_refunded_externally"] == 1000
         assert "order_differed" not in reconciled(acme)[0]
 
+    @pytest.mark.extended
     def test_syncs_a_dispute_of_the_same_day(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
         stripe.dispute(acme.order(order_id)["payment"]["reference"], account=acme.account)
@@ -130,6 +135,7 @@ class TestReconcilingWithTheProvider:
         assert not needs_review, report
         assert acme.order(order_id)["amount_disputed"] == 3500
 
+    @pytest.mark.extended
     def test_syncs_refunds_and_disputes_of_another_days_payment(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -148,6 +154,7 @@ class TestReconcilingWithTheProvider:
         assert acme.order(disputed)["amount_disputed"] == 3500
         assert "order_differed" not in reconciled(acme, day)[0]
 
+    @pytest.mark.extended
     def test_syncs_later_changes_to_authorisations_and_refunds(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -271,6 +278,7 @@ class TestReconcilingWithTheProvider:
         assert f"LOOK not_compared {payments[1]}" in report
         assert f"mended order_differed {payments[0]} {unlocked}" in report
 
+    @pytest.mark.extended
     def test_looks_up_unresolved_operations(self, acme: Shop, stripe: SandboxControl) -> None:
         key = new_key()
         acme.complete(acme.checkout(), key, "pm_sandbox_drop_after")

@@ -41,6 +41,7 @@ def close(shop):
     return merchant
 
 
+@pytest.mark.extended
 def test_a_provider_stays_paused_until_the_lost_period_is_listed(acme, late, monkeypatch):
     checkout, _, _ = bought(acme)
     lose_purchase(checkout)

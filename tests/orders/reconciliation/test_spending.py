@@ -79,6 +79,7 @@ def restore(shop, *options):
 
 
 class TestReconciliation:
+    @pytest.mark.extended
     def test_makes_no_spending_call_for_a_merchant_without_cards_or_payouts(self, acme, stripe):
         acme.bought()
         purchase(acme, new_mandate(acme))
@@ -86,6 +87,7 @@ class TestReconciliation:
         assert reconciled(acme)[1] is False
         assert spending_calls(acme, stripe) == []
 
+    @pytest.mark.extended
     def test_after_a_restore_lists_only_transfers_for_a_merchant_without_mandates(
         self, acme, stripe
     ):
@@ -95,7 +97,7 @@ class TestReconciliation:
 
         assert spending_calls(acme, stripe) == ["/v1/transfers"]
 
-    @pytest.mark.sample("False")
+    @pytest.mark.extended
     @pytest.mark.parametrize("is_nightly", [False, True])
     def test_records_changes_that_no_webhook_reported(self, acme, stripe, is_nightly):
         payee = new_payee(acme)
@@ -142,7 +144,7 @@ class TestReconciliation:
 
         assert kinds(shop) == []
 
-    @pytest.mark.sample("held")
+    @pytest.mark.extended
     @pytest.mark.parametrize("column", ["held", "spent", "purchases"])
     def test_finds_sums_that_differ_from_the_reservations(self, acme, rival, column):
         mandate = new_mandate(acme)
@@ -166,6 +168,7 @@ class TestReconciliation:
 
 
 class TestAfterARestore:
+    @pytest.mark.extended
     def test_lists_the_mandates_that_can_still_spend(self, acme):
         active, revoked = new_mandate(acme), new_mandate(acme)
         purchase(acme, active)
@@ -188,6 +191,7 @@ class TestAfterARestore:
         assert purchase(acme, card.mandate).json()["code"] == "mandate_suspended"
         assert card.statuses == ("frozen", "inactive")
 
+    @pytest.mark.extended
     def test_still_sends_a_closure_that_waits_behind_an_unknown_write(self, acme, stripe):
         freeze = unknown_operation(acme, stripe, "freeze")
         card = IssuedCard(acme, freeze.card_id, freeze.card.mandate_id)
@@ -210,6 +214,7 @@ class TestAfterARestore:
 
         assert ("cards_not_read" in output, kinds(acme)) == (True, [])
 
+    @pytest.mark.extended
     def test_finds_a_payout_that_was_lost_with_the_merchants_only_mandate(self, acme):
         transfer = new_payee(acme).pay().json()["reference"]
         delete_rows(

@@ -93,6 +93,7 @@ def after_listing(monkeypatch, action):
 
 
 class TestReconcileStore:
+    @pytest.mark.extended
     def test_finds_nothing_in_a_matching_store(self, acme, store, row):
         acme.order_action(row.pk, "refund", {"amount": 500})
         sync_due()
@@ -138,6 +139,7 @@ class TestReconcileStore:
         sync_due()
         assert (kinds(acme), len(woo.orders())) == ([], 1)
 
+    @pytest.mark.extended
     def test_checks_an_old_order_only_while_it_has_a_finding(self, acme, woo, row, monkeypatch):
         woo.cancel(row.stored_id)
         monkeypatch.setattr(WooCommerce, "list_orders", lambda self, within: iter(()))
@@ -150,6 +152,7 @@ class TestReconcileStore:
 
         assert (reconcile(acme)[1], kinds(acme)) == ("", [])
 
+    @pytest.mark.extended
     def test_reads_an_order_that_the_list_left_out(self, acme, row, monkeypatch):
         monkeypatch.setattr(WooCommerce, "list_orders", lambda self, within: iter(()))
 
@@ -215,6 +218,7 @@ class TestReconcileStore:
         assert (error, kinds(acme)) == ("", [])
         assert "0 orders compared, 2 still being synced" in output
 
+    @pytest.mark.extended
     def test_ignores_a_refund_that_was_synced_after_the_listing(self, acme, row, monkeypatch):
         after_listing(monkeypatch, lambda: (acme.order_action(row.pk, "refund"), sync_due()))
 
@@ -232,6 +236,7 @@ class TestReconcileStore:
 
         assert (reconcile(acme)[1], kinds(acme)) == ("", [])
 
+    @pytest.mark.extended
     def test_resolves_no_finding_if_the_store_fails_half_way(self, acme, woo, row, monkeypatch):
         duplicate = add_copy(row)
         add_copy(row, order_id="f" * 24)  # is read last
@@ -312,6 +317,7 @@ class TestTheNightlyRun:
         assert bool(Store.objects.get(id=row.store_id).reconciled_at) == is_reconciled
 
 
+@pytest.mark.extended
 def test_a_restore_does_not_duplicate_an_order_that_the_store_already_has(acme, woo, store, row):
     lost = StoreOrder.objects.get(pk=acme.bought())
     copy = add_copy(lost)

@@ -78,6 +78,7 @@ def test_readable_providers_return_at_once_and_a_worker_finishes(shop, outage):
     assert "has not been read" not in new_mails(before)[-1].text
 
 
+@pytest.mark.sample("True")
 @pytest.mark.parametrize("is_cart_lost", [True, False])
 def test_a_cart_that_may_be_paid_is_refused_at_every_provider(shop, outage, is_cart_lost):
     cart = None if is_cart_lost else shop.checkout()
@@ -99,6 +100,7 @@ def test_a_cart_that_may_be_paid_is_refused_at_every_provider(shop, outage, is_c
     assert shop.provider("stripe").payments() == []
 
 
+@pytest.mark.extended
 def test_an_order_stays_held_until_its_provider_is_read(shop, outage):
     manager = manager_of(shop)
     free, refunded = shop.buy(), shop.buy(handler="braintree", buyer={"email": "a@example.com"})
@@ -116,6 +118,7 @@ def test_an_order_stays_held_until_its_provider_is_read(shop, outage):
     assert shop.order(refunded)["status"] != "confirmed"
 
 
+@pytest.mark.extended
 def test_a_queued_charge_waits_for_its_provider_and_is_never_sent(shop, outage):
     cart, token = shop.checkout(), shop.token(handler="braintree")
     queued = {"handler": "braintree", "headers": {"Prefer": "respond-async"}}
@@ -133,6 +136,7 @@ def test_a_queued_charge_waits_for_its_provider_and_is_never_sent(shop, outage):
     assert shop.operations()[0]["status"] in ("indeterminate", "failed")
 
 
+@pytest.mark.extended
 def test_giving_up_resumes_the_provider(shop, outage):
     Backup().load()
 
@@ -143,6 +147,7 @@ def test_giving_up_resumes_the_provider(shop, outage):
     assert [period.handler for period in UnreadPeriod.objects.all()] == ["paypal"]
 
 
+@pytest.mark.extended
 def test_giving_up_sends_no_queued_charge(shop, outage):
     cart, token = shop.checkout(), shop.token(handler="braintree")
     queued = {"handler": "braintree", "headers": {"Prefer": "respond-async"}}
@@ -185,6 +190,7 @@ def test_an_order_captured_in_the_lost_period_is_checked_once_it_shows(shop, out
     assert f'value="{order_id}"' in manager.see(page_of(shop))
 
 
+@pytest.mark.sample("True")
 @pytest.mark.parametrize("is_suspended_meanwhile", [False, True])
 def test_a_kept_mandate_waits_for_the_provider(shop, outage, is_suspended_meanwhile):
     mandate = new_mandate(shop)

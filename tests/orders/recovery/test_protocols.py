@@ -20,6 +20,7 @@ def retry(buyer, cart, key):
     return buyer.complete(cart, key, CARD).document
 
 
+@pytest.mark.sample("acp-False")
 @pytest.mark.parametrize("is_cart_lost", [True, False])
 @pytest.mark.parametrize("protocol", BUYERS)
 def test_a_retry_names_the_recovered_order(acme, stripe, protocol, is_cart_lost):

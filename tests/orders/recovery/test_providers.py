@@ -123,7 +123,7 @@ def note():
     return OrphanCharge.objects.get().note
 
 
-@pytest.mark.sample("adyen-token", "braintree-page", "paypal-page", "shop_pay-token")
+@pytest.mark.sample("braintree-page", "shop_pay-token")
 @pytest.mark.parametrize(
     ("handler", "way"),
     [(name, "token") for name in HANDLERS] + [(name, "page") for name in HANDLERS[:3]],
@@ -155,7 +155,7 @@ def test_a_partly_refunded_cart_comes_back(handler, way):
     assert_journal_matches(shop, shop.provider().payments())
 
 
-@pytest.mark.sample("adyen-part", "paypal-none")
+@pytest.mark.sample("paypal-none")
 @pytest.mark.parametrize("captured", ["none", "all", "part"])
 @pytest.mark.parametrize("handler", HANDLERS)
 def test_an_authorisation_comes_back(handler, captured):

@@ -54,6 +54,7 @@ def is_sealed(request, monkeypatch):
 
 @pytest.mark.usefixtures("is_sealed")
 class TestACatalogueOrder:
+    @pytest.mark.sample("unsealed-codes1")
     @pytest.mark.parametrize("codes", [[], ["TEN"]])
     def test_has_its_items_address_and_tax_again(self, acme, stripe, codes, is_sealed):
         german_shop.open_roastery(acme)
@@ -72,6 +73,7 @@ class TestACatalogueOrder:
         assert posts(acme, stripe) == sent
         assert_journal_matches(acme, acme.provider().payments())
 
+    @pytest.mark.extended("sealed")
     def test_tells_variants_and_delivery_options_apart(self, acme):
         vat_shop.stock_shelves(acme)
         for size in ("S", "L"):
@@ -89,6 +91,7 @@ class TestACatalogueOrder:
         assert contents(acme, order_id) == before
         assert acme.get(f"/checkout/{cart}").json()["shipping_option"] == express["id"]
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("is_sealed", ["unsealed"], indirect=True)
     def test_whose_price_was_lost_keeps_only_what_is_known(self, acme):
         vat_shop.stock_shelves(acme)
@@ -105,6 +108,7 @@ class TestACatalogueOrder:
         assert "Unknown: the prices, shipping and tax" in note_of(order_id)
         assert Product.objects.get(sku="MUG").stock == 10
 
+    @pytest.mark.extended
     def test_replaces_the_cart_that_the_backup_has(self, acme):
         vat_shop.stock_shelves(acme)
         cart = create_cart(acme, items(MUG=1)).json()["id"]
@@ -119,6 +123,7 @@ class TestACatalogueOrder:
         assert contents(acme, order_id) == before
         assert acme.get(f"{{m}}/orders/{order_id}", role="agent").status == 200
 
+    @pytest.mark.extended("sealed")
     def test_replaces_a_cart_that_had_the_same_total(self, acme):
         for sku in ("RED", "BLUE"):
             german_shop.add(acme, "products", sku=sku, name=sku.title(), unit_amount=900)
@@ -131,6 +136,7 @@ class TestACatalogueOrder:
 
         assert [line["sku"] for line in acme.order(order_id)["line_items"]] == ["BLUE"]
 
+    @pytest.mark.extended
     def test_of_an_erased_buyer_has_no_personal_data(self, acme):
         vat_shop.stock_shelves(acme)
         backup = Backup()
@@ -149,6 +155,7 @@ class TestACatalogueOrder:
 
 
 class TestAnyOrder:
+    @pytest.mark.extended
     @pytest.mark.parametrize("action", ["", "capture", "capture part", "refund"])
     def test_follows_its_payment(self, acme, action):
         backup = Backup()
@@ -163,6 +170,7 @@ class TestAnyOrder:
         names = ("status", "amount_total", "amount_captured", "amount_refunded")
         assert [acme.order(order_id)[name] for name in names] == [before[name] for name in names]
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("capture", ["automatic", "manual"])
     def test_sends_the_buyer_no_second_email(self, acme, stripe, capture):
         earlier = acme.bought(buyer=vat_shop.BUYER)
@@ -256,6 +264,7 @@ class TestAnyOrder:
         assert "could not be rebuilt" in backup.recover()
         assert holds(acme, second) == ["recovered"]
 
+    @pytest.mark.extended
     def test_is_recovered_from_the_back_office(self, acme, stripe):
         backup = Backup()
         order_id = acme.bought()
@@ -272,6 +281,7 @@ class TestAnyOrder:
 
 
 class TestARetry:
+    @pytest.mark.extended
     @pytest.mark.parametrize("is_cart_lost", [True, False])
     def test_gets_the_recovered_order(self, acme, stripe, is_cart_lost):
         cart = None if is_cart_lost else acme.checkout()
@@ -306,6 +316,7 @@ class TestARetry:
         for response in (shop.get(f"/checkout/{cart}", role="agent"), shop.complete(cart, None)):
             assert (response.status, response.json()["code"]) == (409, "checkout_already_completed")
 
+    @pytest.mark.extended
     def test_without_a_key_gets_it_too(self, stripe):
         shop = open_shop("easy", idempotency="optional")
         cart, backup = shop.checkout(), Backup()
@@ -327,6 +338,7 @@ class TestARetry:
         assert order["order_id"] in response.json()["detail"]
         assert stripe.summary(acme.account).charges == 1
 
+    @pytest.mark.sample("unsealed-A  2")
     @pytest.mark.parametrize("number", ["A-2: rush", "A  2"])  # the description drops a space
     def test_cannot_pay_for_the_merchants_order_again(self, acme, stripe, number, is_sealed):
         backup, metadata = Backup(), {"merchant_order_id": number}
@@ -389,6 +401,7 @@ class TestTheBuyersLink:
         assert f"has recovered your order as {order.name}" in tab.text
         assert "Lovelace" not in tab.text
 
+    @pytest.mark.extended
     def test_says_that_an_unpaid_cart_is_lost_and_whom_to_ask(self, acme):
         Merchant.objects.update(support_email="help@example.com")
         backup, cart = Backup(), acme.checkout()

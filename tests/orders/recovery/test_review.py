@@ -53,6 +53,7 @@ def test_no_parcel_leaves_twice(acme):
     assert "lost in a database restore" in manager.see(f"/orders/{lost_shipped}")
 
 
+@pytest.mark.extended
 def test_a_later_order_is_not_held(acme):
     Backup().recover()
 
@@ -91,6 +92,7 @@ def test_an_unconfirmed_order_can_be_marked_as_shipped(stripe):
     assert [shop.order(each)["status"] for each in (order_id, authorised)] == ["shipped", "created"]
 
 
+@pytest.mark.extended
 def test_a_list_from_before_another_restore_releases_nothing(acme):
     order_id, manager = acme.bought(), manager_of(acme)
     Backup().recover()
@@ -102,6 +104,7 @@ def test_a_list_from_before_another_restore_releases_nothing(acme):
     assert holds(acme, order_id) == ["restored"]
 
 
+@pytest.mark.extended
 def test_only_its_own_shippers_release_a_merchants_orders(acme, rival):
     own, foreign = acme.bought(), rival.bought()
     Backup().recover()
@@ -146,6 +149,7 @@ def test_managers_hear_of_a_loss_that_reconciliation_finds(acme):
     assert holds(acme, order["order_id"]) == ["recovered"]
 
 
+@pytest.mark.extended
 def test_a_release_does_not_ship_an_item_whose_refund_was_lost(acme):
     order_id, backup = buy_items(acme, MUG=1, TEE=1), Backup()
     acme.order_action(order_id, "refund", {"line_items": units(0, 1)})
@@ -181,6 +185,7 @@ class TestAPaymentThatTheBackupHas:
         assert new_mails(before) == []
         assert holds(acme, order_id) == ["recovered"]
 
+    @pytest.mark.sample("False")
     @pytest.mark.parametrize("is_listed", [True, False])
     def test_as_pending_gets_a_held_order_even_after_the_release(self, acme, stripe, is_listed):
         token, url = "pm_card_authenticationRequired", "https://agent.example/done"

@@ -26,6 +26,7 @@ def sent_metadata(shop, stripe):
     return request["params"]["metadata"]
 
 
+@pytest.mark.extended
 def test_a_repriced_product_returns_with_its_price_tax_stock_and_buyer(acme):
     vat_shop.stock_shelves(acme)
     backup = Backup()
@@ -53,6 +54,7 @@ def test_the_buyer_who_paid_replaces_the_one_that_the_backup_has(acme):
     assert [mail.recipient for mail in new_mails(before)] == [EMAIL]
 
 
+@pytest.mark.extended
 def test_a_cards_email_is_flagged_and_never_written_to(acme, monkeypatch):
     def with_billing_email(*args, **options):
         """The simulator's cards have no billing details."""

@@ -114,6 +114,7 @@ def test_a_pending_refund_holds_the_shipping(acme):
     assert [response.status for response in responses] == [202, 409]
 
 
+@pytest.mark.extended
 def test_a_bounced_refund_can_be_repeated_without_restocking_again(acme, stripe):
     order_id = buy_items(acme)
     stripe.end_refund(refund(acme, order_id, 1, restock=True).json()["reference"], "failed")
@@ -126,6 +127,7 @@ def test_a_bounced_refund_can_be_repeated_without_restocking_again(acme, stripe)
     assert stock_of(acme) == (10, 0)
 
 
+@pytest.mark.sample("body0-400", "body1-400", "body2-400", "body4-400")
 @pytest.mark.parametrize(
     ("body", "status"),
     [
@@ -157,6 +159,7 @@ class TestAFailedRefund:
         acme.post_events(stripe)
         return order_id
 
+    @pytest.mark.extended
     def test_passes_its_items_to_a_replacement_by_amount(self, acme, stripe, order_id):
         replacement = acme.order_action(order_id, "refund", {"amount": 2000}).json()
         stripe.end_refund(replacement["reference"], "succeeded")
@@ -190,6 +193,7 @@ class TestAFailedRefund:
 
         assert (refunded(acme, order_id), stock_of(acme, "TEE")) == ([0, 0], (9, 0))
 
+    @pytest.mark.extended
     def test_passes_its_items_to_a_payment_made_another_way(self, acme, order_id):
         manager, path = member_of(acme, "manager"), f"/orders/{order_id}/paid-another-way"
         assert re.search('name="restock"[^>]* checked', manager.see(path))
@@ -199,6 +203,7 @@ class TestAFailedRefund:
         assert (refunded(acme, order_id), stock_of(acme, "TEE")) == ([0, 1], (10, 0))
         assert refund(acme, order_id, 0, 1).status == 409
 
+    @pytest.mark.extended
     def test_paid_another_way_completes_an_order_whose_other_items_shipped(self, acme, order_id):
         acme.order_action(order_id, "ship", {"line_items": units(3)})
 
@@ -207,6 +212,7 @@ class TestAFailedRefund:
         assert acme.order(order_id)["status"] == "shipped"
 
 
+@pytest.mark.extended
 def test_the_replacement_of_a_refund_by_amount_takes_no_items_from_an_older_failure(acme, stripe):
     order_id, mug = buy_items(acme, "pm_card_pendingRefund"), {"line_items": units(1)}
 
@@ -232,6 +238,7 @@ def test_a_failed_refund_passes_its_items_on_only_once(acme, stripe):
     assert (refunded(acme, order_id), stock_of(acme)) == ([1, 0], (8, 0))
 
 
+@pytest.mark.extended("True")
 @pytest.mark.parametrize("is_one_by_item", [False, True])
 def test_two_failed_refunds_of_one_amount_each_pass_on_their_own_items(
     acme, stripe, is_one_by_item
@@ -251,6 +258,7 @@ def test_two_failed_refunds_of_one_amount_each_pass_on_their_own_items(
     assert refunded(acme, order_id) == [1, 1]
 
 
+@pytest.mark.extended
 def test_a_bounce_and_its_dashboard_replacement_can_arrive_in_one_sync(acme, stripe):
     order_id = buy_items(acme)
     stripe.end_refund(refund(acme, order_id, 3).json()["reference"], "failed")
@@ -281,6 +289,7 @@ def test_a_refund_that_was_resolved_as_failed_but_was_made_keeps_its_items(acme,
     assert acme.order(order_id)["amount_refunded"] == 999
 
 
+@pytest.mark.sample("usd")
 @pytest.mark.parametrize("currency", ["jpy", "usd", "kwd"])
 def test_partial_refunds_add_up_to_a_total_that_does_not_divide_evenly(acme, currency):
     lines = [{"quantity": 3, "unit_amount": 1010}, {"quantity": 1, "unit_amount": 770}]

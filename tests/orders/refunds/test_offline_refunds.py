@@ -79,6 +79,7 @@ class TestPaidAnotherWay:
         fail(acme, stripe, refund(acme, order_id, 500))
         assert_owes(acme, order_id, "5.00")
 
+    @pytest.mark.extended
     def test_is_for_finance_and_stops_the_retry_of_an_unsent_refund(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -132,6 +133,7 @@ class TestAfterPayingAnotherWay:
         page = member_of(acme, "manager").see(f"/orders/{order_id}")
         assert "The buyer may have been paid twice: 10.00 USD was paid another way" in page
 
+    @pytest.mark.extended
     def test_the_orders_export_has_it(self, acme: Shop, stripe: SandboxControl) -> None:
         paid_another_way(acme, stripe)
 

@@ -30,6 +30,7 @@ def assign(shop, order_id, body):
     assert shop.order_action(order_id, "assign", body).status == 200
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("amount", "purpose", "still_owed"),
     [
@@ -53,6 +54,7 @@ def test_an_amount_repays_the_mugs_only_if_it_may_be_for_them(
     assert owed(order_id) == still_owed
 
 
+@pytest.mark.extended
 def test_goodwill_from_the_dashboard_is_owed_as_well_if_it_fails(acme, stripe):
     order_id = buy(acme)
     mugs = refund_outside(acme, stripe, order_id, 1800)
@@ -68,6 +70,7 @@ def test_goodwill_from_the_dashboard_is_owed_as_well_if_it_fails(acme, stripe):
     assert owed(order_id) == 500
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("was_assigned", [False, True])
 def test_goodwill_repays_failed_goodwill(acme, stripe, was_assigned):
     order_id = buy(acme)
@@ -85,6 +88,7 @@ def test_goodwill_repays_failed_goodwill(acme, stripe, was_assigned):
     assert owed(order_id) == 0
 
 
+@pytest.mark.extended
 def test_a_refund_of_several_lines_repays_only_the_failed_one(acme, stripe):
     order_id = buy(acme)
     bounce(acme, stripe, refund(acme, order_id, MUGS))
@@ -106,6 +110,7 @@ def test_an_exact_repayment_takes_the_items_that_the_failed_refund_was_assigned_
     assert (owed(order_id), counts(order, "refunded"), order["shipping_holds"]) == (0, [0, 2], [])
 
 
+@pytest.mark.extended
 def test_goodwill_repays_the_remainder_after_smaller_replacements(acme, stripe):
     order_id = buy(acme)
     bounce(acme, stripe, refund(acme, order_id, MUGS))
@@ -140,6 +145,7 @@ def test_a_refund_made_before_a_failure_is_for_another_unit(acme, stripe):
     assert (owed(order_id), ship(acme, order_id)) == (900, [2, 0])
 
 
+@pytest.mark.extended
 def test_a_failure_that_was_repaid_passes_on_no_items(acme, stripe):
     order_id = buy(acme)
     bounce(acme, stripe, refund(acme, order_id, MUG))

@@ -64,6 +64,7 @@ def shown_by_woocommerce(sale):
     return [plain_text(refund["reason"]) for refund in sale.in_shop()["refunds"]]
 
 
+@pytest.mark.sample("by_api")
 @pytest.mark.fast("by_api")
 @pytest.mark.parametrize("refund", ENTRY_POINTS)
 def test_woocommerce_does_not_get_the_reason(sale, refund):
@@ -73,12 +74,14 @@ def test_woocommerce_does_not_get_the_reason(sale, refund):
     assert REASON not in json.dumps([sale.in_shop(), sale.notes()])
 
 
+@pytest.mark.extended
 def test_a_reason_from_the_plugin_is_private_too(sale):
     assert refund_in_plugin(sale, key_in(download(sale.merchant)), reason=REASON) == 200
 
     assert shown_by_woocommerce(sale) == [""]
 
 
+@pytest.mark.sample("by_approval")
 @pytest.mark.parametrize("refund", ENTRY_POINTS)
 def test_woocommerce_shows_the_message(sale, refund):
     refund(sale.merchant, sale.id, reason=REASON, message=MESSAGE)
@@ -88,6 +91,7 @@ def test_woocommerce_shows_the_message(sale, refund):
     assert (REASON in timeline, MESSAGE in timeline) == (True, True)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("texts", [{}, {"message": MESSAGE}], ids=["reason", "both"])
 def test_an_http_store_gets_only_the_message(alone, acme, tmp_path, texts):
     with running_store(tmp_path / "store.sqlite3") as store:
@@ -103,6 +107,7 @@ def test_an_http_store_gets_only_the_message(alone, acme, tmp_path, texts):
     assert REASON not in json.dumps(store.requests)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("refund", [by_api, by_cancelling])
 def test_the_buyer_and_their_agent_see_no_reason(acme, mails, refund):
     order_id = buy_items(acme)
@@ -143,6 +148,7 @@ def test_the_provider_gets_neither_text(stripe, variant, monkeypatch):
     assert not any("Suspected" in data or "Sorry" in data for data in sent)
 
 
+@pytest.mark.sample("by_api")
 @pytest.mark.parametrize("refund", [by_api, by_approval])
 def test_an_erasure_removes_the_message(acme, mails, refund):
     order_id, message = buy_items(acme), f"Greetings to {new_key('greenhouse')}"
@@ -155,6 +161,7 @@ def test_an_erasure_removes_the_message(acme, mails, refund):
     assert places(everything(), [message]) == set()
 
 
+@pytest.mark.extended
 def test_an_earlier_releases_form_is_still_a_retry(acme, monkeypatch):
     order_id = buy_items(acme)
     manager, path = member_of(acme, "manager"), f"/orders/{order_id}/refund"

@@ -39,6 +39,7 @@ def ask_finance(order_id, **fields):
 
 
 class TestMoneyOffALine:
+    @pytest.mark.sample("rest")
     @pytest.mark.parametrize(
         "entry_point", [pytest.param("rest", marks=pytest.mark.fast), "page", "approval"]
     )
@@ -57,6 +58,7 @@ class TestMoneyOffALine:
         decide(acme, requested(acme, order_id, 1), "accept")
         assert refunds(order_id) == [(500, 33), (570, 37)]
 
+    @pytest.mark.extended
     def test_is_shown_with_its_tax_before_it_is_sent(self, acme):
         order_id, manager = buy(acme), member_of(acme, "manager")
         form = manager.opens(f"/orders/{order_id}/refund", off_0="5", says="Calculate refund")
@@ -67,6 +69,7 @@ class TestMoneyOffALine:
         assert "Money off Book: 5.00 EUR" in form.send().text
         assert acme.order(order_id)["shipping_holds"] == []
 
+    @pytest.mark.sample("body2-400", "body5-400")
     @pytest.mark.parametrize(
         ("body", "status"),
         [
@@ -106,6 +109,7 @@ class TestMoneyOffALine:
 
         assert amounts_owed([order_id]) == {order_id: 500}
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("card", ["pm_card_pendingRefund", "pm_card_visa"])
     def test_stays_owed_after_goodwill(self, acme, stripe, card):
         order_id = buy(acme, card, ships=True)
@@ -129,6 +133,7 @@ class TestMoneyOffALine:
 
 
 class TestTheForm:
+    @pytest.mark.sample("accept")
     @pytest.mark.parametrize("page", ["refund", "paid-another-way", "accept"])
     def test_rejects_an_empty_choice_and_an_extra_amount_that_is_too_large(self, acme, page):
         order_id, manager = buy(acme, ships=True), member_of(acme, "manager")
@@ -183,6 +188,7 @@ class TestTheForm:
         assert refunds(order_id) == [(2490, 398)]
         assert current(acme, request)["status"] == "closed"
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("has_bounced", [False, True])
     def test_is_filled_in_from_a_failed_refund(self, acme, stripe, has_bounced):
         order_id = buy(acme, "pm_card_visa" if has_bounced else "pm_card_pendingRefund", ships=True)
@@ -205,6 +211,7 @@ class TestTheForm:
         assert [item["quantity_refunded"] for item in acme.order(order_id)["line_items"]] == [0] * 3
         assert sold(acme) == {"BOOK": 1, "MUG": 1, "TEE-M": 1}
 
+    @pytest.mark.extended
     def test_fills_in_everything_that_is_left(self, acme):
         order_id = buy(acme, ships=True)
         acme.order_action(order_id, "refund", {"line_items": line(MUG), "amount": 700})
@@ -214,6 +221,7 @@ class TestTheForm:
 
         assert acme.order(order_id)["amount_refundable"] == 0
 
+    @pytest.mark.extended
     def test_accepts_a_return_with_a_fee_and_money_off_another_line(self, acme):
         order_id, manager = buy(acme, ships=True), member_of(acme, "manager")
         first = requested(acme, order_id, 0, 1)
@@ -231,6 +239,7 @@ class TestAfterAReplacement:
         assert acme.order_action(order_id, "ship", body).status == 200
         return requested(acme, order_id, 0, 1)
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("page", ["accept", "refund"])
     def test_the_form_says_so_and_asks(self, acme, request_to_return, page):
         order_id, manager = request_to_return["order_id"], member_of(acme, "manager")
@@ -268,6 +277,7 @@ class TestAfterAReplacement:
 
 
 class TestADashboardRefundWhoseWebhookIsLate:
+    @pytest.mark.sample("910-body0")
     @pytest.mark.parametrize(
         ("amount", "body"),
         [
@@ -293,6 +303,7 @@ class TestADashboardRefundWhoseWebhookIsLate:
         assert [response.status for response in responses] == [503, 409]
         assert stripe.summary(acme.account).refunds == 1
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("entry_point", ["page", "approval", "request"])
     def test_stops_the_other_entry_points(self, acme, stripe, entry_point):
         order_id = buy(acme, ships=True)
@@ -310,6 +321,7 @@ class TestADashboardRefundWhoseWebhookIsLate:
         assert (acme.order(order_id)["amount_refunded"], len(refunds(order_id))) == (910, 1)
 
 
+@pytest.mark.sample("fields0-False")
 @pytest.mark.parametrize(
     ("fields", "is_held"),
     [
@@ -332,6 +344,7 @@ def test_a_request_holds_shipping_only_if_it_can_be_for_a_unit(acme, fields, is_
 
 
 class TestWaiving:
+    @pytest.mark.sample("True")
     @pytest.mark.parametrize("ships", [pytest.param(True, marks=pytest.mark.fast), False])
     def test_closes_a_failed_refund_with_a_reason(self, acme, stripe, ships):
         order_id = buy(acme, "pm_card_pendingRefund", ships=ships)
@@ -393,6 +406,7 @@ class TestWaiving:
 
         assert amounts_owed([order_id]) == {order_id: 910}
 
+    @pytest.mark.extended
     def test_does_not_cover_a_later_failure(self, acme, stripe):
         order_id, manager = buy(acme, "pm_card_pendingRefund"), member_of(acme, "manager")
         for amount in (500, 300):
@@ -430,6 +444,7 @@ class TestCashAtTheCounter:
         assert acme.order_action(order_id, "refund", {"line_items": line(BOOK)}).status == 409
         assert stripe.summary(acme.account).refunds == 0
 
+    @pytest.mark.extended
     def test_repays_a_failed_refund_only_of_the_same_item(self, acme, stripe):
         order_id = buy(acme, "pm_card_pendingRefund", ships=True)
         refund = acme.order_action(order_id, "refund", {"line_items": line(MUG)})
@@ -441,6 +456,7 @@ class TestCashAtTheCounter:
         manager.do(path, note="Cash")
         assert amounts_owed([order_id]) == {order_id: 0}
 
+    @pytest.mark.extended
     def test_keeps_its_tax_after_more_cash(self, acme):
         order_id, manager = buy(acme, ships=True), member_of(acme, "manager")
         for index in (BOOK, MUG, TEE):
@@ -450,6 +466,7 @@ class TestCashAtTheCounter:
 
         assert [tax for _, tax in cash_refunds(order_id)] == [70, 145, 398]
 
+    @pytest.mark.sample("cash0")
     @pytest.mark.parametrize("cash", [{"returned_1": "1"}, {"extra": "9.10"}])
     def test_may_be_repeated_by_a_dashboard_refund_until_both_name_items(self, acme, stripe, cash):
         order_id, manager = buy(acme, ships=True), member_of(acme, "manager")
@@ -475,6 +492,7 @@ class TestCashAtTheCounter:
 
 
 class TestAnOrderThatAVoucherPaid:
+    @pytest.mark.sample("rest")
     @pytest.mark.parametrize(
         "entry_point", [pytest.param("rest", marks=pytest.mark.fast), "page", "request"]
     )
@@ -500,6 +518,7 @@ class TestAnOrderThatAVoucherPaid:
         assert acme.order_action(order_id, "refund", {}).json()["status"] == "refunded"
 
 
+@pytest.mark.extended
 def test_the_manuals_worked_order_adds_up(acme):
     order_id, manager = buy(acme, ships=True), member_of(acme, "manager")
     path = f"/orders/{order_id}"

@@ -112,6 +112,7 @@ def test_an_order_never_returns_more_tax_than_it_collected(shop):
     assert sale.tax_left["19"] >= 0
 
 
+@pytest.mark.extended
 def test_money_off_one_item_and_the_return_of_another_are_both_named(shop, mails):  # noqa: F811
     sale, lines = Sale(shop), ["Money off Book: 6.00 EUR", "1 × Mug: 11.90 EUR"]
     new_mails(shop, mails)
@@ -124,6 +125,7 @@ def test_money_off_one_item_and_the_return_of_another_are_both_named(shop, mails
     assert "; ".join(lines) in text_of(sale.manager.see(f"/orders/{sale.id}"))
 
 
+@pytest.mark.extended
 def test_a_refund_that_ends_the_order_has_only_the_units_that_came_back(shop):
     sale = Sale(shop, MUG=2)
     sale.do("refund", {"line_items": [{"index": 0, "amount": 2000}], "shipping_amount": 412})
@@ -133,6 +135,7 @@ def test_a_refund_that_ends_the_order_has_only_the_units_that_came_back(shop):
     assert sale.receipt[1] == (["1 × Mug: 3.80 EUR"], 61, 380)
 
 
+@pytest.mark.extended
 def test_a_cash_refund_is_like_any_other(shop, mails):  # noqa: F811
     sale = Sale(shop)
     new_mails(shop, mails)
@@ -159,6 +162,7 @@ def test_a_cash_refund_is_like_any_other(shop, mails):  # noqa: F811
     assert sale.tax_left == {"7": 0, "19": 0}
 
 
+@pytest.mark.extended
 def test_a_cash_refund_for_less_keeps_its_items_price(shop):
     sale = Sale(shop)
 
@@ -167,6 +171,7 @@ def test_a_cash_refund_for_less_keeps_its_items_price(shop):
     assert sale.receipt == [(["1 × Mug: 11.90 EUR", "Deducted: -1.90 EUR"], 160, 1000)]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("is_from_0_6", [False, True])
 def test_a_later_refund_leaves_the_tax_of_a_cash_refund(shop, is_from_0_6):
     sale = Sale(shop)
@@ -191,6 +196,7 @@ def test_an_assignment_goes_to_the_cash_refund_of_its_amount(shop):
     assert sale.receipt == [([], 49, 500), (["1 × Mug: 11.90 EUR"], 190, 1190)]
 
 
+@pytest.mark.extended
 def test_a_bounce_leaves_the_tax_of_a_later_refund(shop, stripe):
     sale = Sale(shop)
     first = sale.do("refund", MUG)
@@ -204,6 +210,7 @@ def test_a_bounce_leaves_the_tax_of_a_later_refund(shop, stripe):
     assert not [row for row in journal_of(shop) if row["is_correction"]]
 
 
+@pytest.mark.extended
 def test_a_refund_of_an_earlier_release_keeps_its_prorated_tax(shop):
     sale = Sale(shop)
     sale.do("refund", {"amount": 500})
@@ -219,6 +226,7 @@ def test_a_refund_of_an_earlier_release_keeps_its_prorated_tax(shop):
     ]
 
 
+@pytest.mark.extended
 def test_cash_refunds_of_an_earlier_release_keep_the_tax_that_each_added(shop):
     sale = Sale(shop, BOOK=1, MUG=2)
     sale.pay_in_cash(extra="5.00")
@@ -240,6 +248,7 @@ def test_a_cash_refund_for_less_of_an_earlier_release_leaves_the_next_ones_tax(s
     assert [(tax, amount) for _, tax, amount in sale.receipt] == [(110, 690), (140, 2140)]
 
 
+@pytest.mark.extended
 def test_an_assignment_of_an_earlier_release_keeps_its_effect_on_every_cash_refund(shop):
     sale = Sale(shop, BOOK=1, MUG=2)
     sale.pay_in_cash(returned_0="1")
@@ -250,6 +259,7 @@ def test_an_assignment_of_an_earlier_release_keeps_its_effect_on_every_cash_refu
     assert [tax for _, tax, _ in sale.receipt] == [212, 118]
 
 
+@pytest.mark.extended
 def test_calling_a_refund_goodwill_later_leaves_its_tax(shop):
     sale = Sale(shop)
     sale.do("refund", {"amount": 500})
@@ -275,6 +285,7 @@ def test_a_store_gets_refunds_that_fit_its_lines_and_then_the_record(shop):
     ]
 
 
+@pytest.mark.extended("True")
 @pytest.mark.parametrize("is_assigned", [False, True])
 def test_a_stores_payment_is_withheld_only_for_units_that_it_cannot_receive(shop, is_assigned):
     sale = Sale(shop, MUG=3, BOOK=1)
@@ -308,6 +319,7 @@ def test_no_line_of_a_stores_refund_has_more_tax_than_money(shop):
     assert all(part.tax <= part.amount for part in parts)
 
 
+@pytest.mark.extended
 def test_a_refund_follows_the_tax_of_what_was_captured(shop):
     sale = Sale(shop, captured=2140 + 490)
     sale.do("refund", {"amount": 2000})
@@ -319,6 +331,7 @@ def test_a_refund_follows_the_tax_of_what_was_captured(shop):
     assert sale.tax_left == {"7": 0}
 
 
+@pytest.mark.extended
 def test_a_store_gets_only_the_items_of_the_refund_after_one_in_cash(shop):
     sale = Sale(shop)
     sale.pay_in_cash(returned_1="1")
@@ -328,6 +341,7 @@ def test_a_store_gets_only_the_items_of_the_refund_after_one_in_cash(shop):
     assert sale.for_store == ([[(2140, 140), (0, 0), (490, 49)]], False)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("purpose", [{"goodwill": True}, {"shipping_amount": 442}])
 def test_recording_earlier_refunds_changes_nothing_for_a_store(shop, purpose):
     sale = Sale(shop)
@@ -362,6 +376,7 @@ def test_an_exchanged_item_is_returned_under_its_own_name(shop, mails):  # noqa:
     )
 
 
+@pytest.mark.extended
 def test_a_return_request_names_the_exchanged_item(shop, mails):  # noqa: F811
     sale = Sale(shop)
     parcel = shop.order(sale.id)["shipments"][0]["id"]

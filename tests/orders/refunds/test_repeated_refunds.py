@@ -70,6 +70,7 @@ def test_a_part_is_not_refunded_while_the_provider_cannot_be_read(acme, stripe, 
     assert (response.status, stripe.summary(acme.account).refunds) == (503, 1)
 
 
+@pytest.mark.extended("api")
 @pytest.mark.fast("dashboard")
 @pytest.mark.parametrize("first", ["dashboard", "api", "paid-another-way"])
 def test_the_form_asks_before_it_refunds_the_same_amount(acme, stripe, first):
@@ -110,6 +111,7 @@ def test_the_whole_payment_is_refunded_without_a_read(acme, stripe, body):
     assert refund(acme, order_id, body).status == 200
 
 
+@pytest.mark.sample("queued")
 @pytest.mark.parametrize("first", ["pending", "unknown", "queued"])
 def test_an_unresolved_refund_counts(acme, stripe, first):
     order_id = acme.bought("pm_card_pendingRefund" if first == "pending" else "pm_card_visa")
@@ -182,6 +184,7 @@ def test_a_second_unit_needs_it_but_another_line_at_the_same_price_does_not(acme
     assert refund(acme, order_id, {"line_items": units(0, 1)}).status == 200
 
 
+@pytest.mark.sample("False-body1")
 @pytest.mark.parametrize("body", [{}, {"amount": 2500}])
 @pytest.mark.parametrize("is_readable", [True, False])
 def test_the_rest_after_cash_counts_an_unreported_refund(acme, stripe, body, is_readable):

@@ -136,6 +136,7 @@ def test_each_of_several_refunds_is_assigned_by_name(acme, stripe):
     assert (unassigned, ship(acme, order_id)) == ([700, 200, None], [2, 0])
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("is_outside", [False, True])
 def test_units_are_owed_again_when_their_assigned_refund_bounces(acme, stripe, is_outside):
     order_id, mugs = buy(acme), MUGS | {"restock": True}
@@ -201,6 +202,7 @@ def test_units_that_were_never_charged_are_not_refunded_after_shipping(acme):
         assert refused.json()["confirm_with"] == {"despite_unassigned": True}
 
 
+@pytest.mark.sample("earlier0-1")
 @pytest.mark.fast("earlier0-1")
 @pytest.mark.parametrize(
     ("earlier", "mugs"), [([1998], 1), ([999, 999], 2), ([500, 499], 1), ([1998 + 495], 2)]
@@ -213,6 +215,7 @@ def test_an_earlier_amount_that_matches_whole_units_needs_a_confirmation(acme, e
     assert acme.order_action(order_id, "refund", {"line_items": units(mugs)}).status == 409
 
 
+@pytest.mark.extended
 def test_a_refund_of_other_items_does_not_pay_for_a_failed_one(acme, stripe):
     order_id = buy(acme)
     bounce(acme, stripe, acme.order_action(order_id, "refund", MUGS).json()["reference"])
@@ -227,6 +230,7 @@ def test_a_refund_of_other_items_does_not_pay_for_a_failed_one(acme, stripe):
     assert amounts_owed([order_id]) == {order_id: 0}
 
 
+@pytest.mark.extended
 def test_the_last_items_do_not_give_away_a_restocking_fee(acme, stripe):
     order_id = buy(acme)
     acme.order_action(order_id, "refund", BEANS | {"amount": 1500})
@@ -292,6 +296,7 @@ def test_taking_off_a_free_sample_completes_the_order(acme):
     assert second.status == 409
 
 
+@pytest.mark.extended
 def test_a_manager_takes_off_a_free_sample(acme):
     order_id = buy(acme, SAMPLE=1)
 
@@ -343,6 +348,7 @@ def test_a_manager_is_warned_before_refunding_items_and_assigns_instead(acme, st
     assert (acme.order(order_id)["amount_refunded"], ship(acme, order_id)) == (1850, [2, 0])
 
 
+@pytest.mark.extended
 def test_a_manager_confirms_a_refund_in_the_same_form(acme, stripe):
     order_id = buy(acme)
     refund_outside(acme, stripe, order_id, 1000)

@@ -103,6 +103,7 @@ class TestTheEvidence:
         for text in ("1 Main St", "1Z999", "zoe@example.com", "35.00 USD", order_id):
             assert text in page
 
+    @pytest.mark.extended
     def test_skips_sealing_if_the_orders_entries_are_sealed(
         self, acme: Shop, order_id: str
     ) -> None:

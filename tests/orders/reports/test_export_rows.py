@@ -30,6 +30,7 @@ def test_ticked_rows_limit_the_orders_export(acme, rival, stripe):
     assert [row["order_id"] for row in rows] == [third, first]
 
 
+@pytest.mark.extended
 def test_the_journal_is_in_time_order(acme, stripe):
     first, second = acme.bought(), acme.bought()
     acme.order_action(first, "refund", {"amount": 100})

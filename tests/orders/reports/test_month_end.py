@@ -179,6 +179,7 @@ def test_the_rollups_of_an_earlier_release_are_ignored_and_deleted(merchant):
     assert set(DailyRollup.objects.filter(merchant=merchant).values_list("source")) == {("booked",)}
 
 
+@pytest.mark.extended
 def test_a_refund_returns_the_tax_of_its_own_items(acme, stripe):
     stock_shelves(acme)
     Product.objects.filter(merchant=acme.id, sku="TEE").update(taxable=False)
@@ -238,6 +239,7 @@ def test_supplier_payouts_name_their_payee_and_invoice_apart_from_bank_payouts(a
     assert "INV-7 Northwind Printing" in page_text(acme, f"?month={timezone.now():%Y-%m}")
 
 
+@pytest.mark.extended
 def test_files_that_refer_to_an_order_have_its_number(acme):
     order = acme.order(acme.bought())
 

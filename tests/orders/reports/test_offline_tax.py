@@ -41,6 +41,7 @@ def test_an_offline_refund_uses_its_items_rate_and_changes_no_provider_totals(sh
     }
 
 
+@pytest.mark.sample("refunds0")
 @pytest.mark.parametrize("refunds", [[{}], [MUGS], [{"amount": 333}, {"amount": 500}]])
 def test_no_tax_is_left_after_a_full_refund(shop, stripe, refunds):
     order = buy(shop)

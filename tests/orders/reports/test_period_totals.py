@@ -107,6 +107,7 @@ class TestAMovement:
         assert (usd.total.net, usd.total.fees) == (3000, None)
 
 
+@pytest.mark.extended
 def test_the_migration_dates_earlier_captures(acme, stripe):
     via_sarvex, via_provider, automatic = (
         acme.bought(capture="manual"),
@@ -141,6 +142,7 @@ class TestAWonDispute:
         days = {day.day: sums.disputes for day, sums in usd.days.items()}
         assert days == {1: 0, 4: 1000, 9: -1000}
 
+    @pytest.mark.extended
     def test_is_dated_alike_by_the_event_and_the_migration(self, acme, stripe):
         dispute = stripe.dispute(payment_of(acme, acme.bought()), account=acme.account)
         acme.post_events(stripe)

@@ -36,6 +36,7 @@ def order(acme, woo):
     return order
 
 
+@pytest.mark.extended
 def test_the_number_finds_its_order(acme, order):
     number = order.merchant_order_id
 
@@ -45,6 +46,7 @@ def test_the_number_finds_its_order(acme, order):
     assert orders_by_name([number], merchants=[acme.id]) == {number: [order]}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("file", ["orders", "money-movements"])
 def test_exports_have_the_number(acme, order, file):
     [row] = test_exports.csv_rows(test_exports.download_export("finance", acme, file=file))

@@ -24,6 +24,7 @@ STATES = {
 }
 
 
+@pytest.mark.sample("0-0-")
 @pytest.mark.parametrize(
     ("shipping", "tax", "rate"), [(0, 0, ""), (400, 84, "21"), (400, 60, None)]
 )
@@ -85,6 +86,7 @@ def test_two_states_with_one_rate_have_a_row_each(acme, stripe, priced_by):
     assert "United States, Pennsylvania 6% 100.00 USD" in page_text(acme, f"?month={month()}")
 
 
+@pytest.mark.sample("GB-bt1 5gs--500", "PT-1100-148--2300")
 @pytest.mark.parametrize(
     ("country", "postal_code", "state", "tax"),
     [

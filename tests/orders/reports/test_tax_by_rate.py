@@ -51,6 +51,7 @@ def receipts(order):
     return [*pages, " ".join(mail.replace(":", "").split())]
 
 
+@pytest.mark.extended
 def test_splits_a_month_by_country_and_rate(shop):
     assert shop.order_action(buy(shop).id, "refund", {"line_items": units(0, 1)}).status == 200
     buy(shop, discount_codes=["TEN"])
@@ -70,6 +71,7 @@ def test_splits_a_month_by_country_and_rate(shop):
     assert "Germany 19% 24.20 EUR 4.60 EUR 6.04 EUR 1.44 EUR 0.00 EUR" in text
 
 
+@pytest.mark.extended
 def test_a_woocommerce_order_has_its_stores_rates(acme, stripe, woo):
     woo.add_tax_rate("19")
     woo.add_tax_rate("7", tax_class="reduced-rate")
@@ -83,6 +85,7 @@ def test_a_woocommerce_order_has_its_stores_rates(acme, stripe, woo):
     assert reported_rates(acme) == [("DE", "19", "23.00", "4.37"), ("DE", "7", "15.00", "1.05")]
 
 
+@pytest.mark.extended
 def test_refunds_of_everything_leave_nothing_at_any_rate(shop):
     order = buy(shop, discount_codes=["TEN"])
     for body in ({"amount": 333}, {"shipping_amount": 101}, {"amount": 4355}):
@@ -94,6 +97,7 @@ def test_refunds_of_everything_leave_nothing_at_any_rate(shop):
     assert reported_rates(shop) == [("DE", "19", "0.00", "0.00"), ("DE", "7", "0.00", "0.00")]
 
 
+@pytest.mark.sample("False")
 @pytest.mark.parametrize("is_won", [pytest.param(False, marks=pytest.mark.fast), True])
 def test_a_dispute_has_the_same_tax_as_in_money_movements(shop, stripe, is_won):
     order = buy(shop)
@@ -113,6 +117,7 @@ def test_a_dispute_has_the_same_tax_as_in_money_movements(shop, stripe, is_won):
     assert [row[2:] for row in rates[:2]] == net
 
 
+@pytest.mark.extended
 def test_rollups_store_the_rates(shop):
     shop.order_action(buy(shop).id, "refund", {"amount": 500})
     merchant, later = Merchant.objects.get(id=shop.id), timezone.now() + timedelta(days=20)
@@ -124,6 +129,7 @@ def test_rollups_store_the_rates(shop):
     assert reported_rates(shop) == expected
 
 
+@pytest.mark.extended
 def test_more_orders_cost_no_more_queries(shop):
     merchant, counts = Merchant.objects.get(id=shop.id), []
     for _ in range(3):
@@ -151,6 +157,7 @@ class TestPartialCapture:
         assert "7% 15.42 EUR 1.08 EUR Tax (DE) 19% 8.33 EUR 1.57 EUR" in printed
         assert all("7% on 15.42 EUR 1.08 EUR" in text for text in others)
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("is_assigned_later", [False, True])
     def test_by_item_lists_only_the_captured_items(self, shop, is_assigned_later):
         order = buy(shop, capture="manual", discount_codes=["TEN"])
@@ -170,6 +177,7 @@ class TestPartialCapture:
             assert not any(phrase in text for phrase in ("18.00", "19%", "Reduction"))
         assert reported_rates(shop) == [("DE", "7", "25.23", "1.77")]
 
+    @pytest.mark.extended
     def test_of_an_order_with_tax_on_top_adds_up(self, shop):
         mugs = [{"sku": "MUG", "name": "Mug", "quantity": 3, "unit_amount": 1000}]
         amounts = {"tax_amount": 551, "discount_amount": 100, "shipping_amount": 0}

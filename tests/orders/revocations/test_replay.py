@@ -103,6 +103,7 @@ class TestWithTheLog:
         assert EMAIL in str(acme.order(newer))
         assert "orders_revocation.emails" not in tables_with(EMAIL)
 
+    @pytest.mark.extended
     def test_a_dry_run_erases_nobody(self, assistant, acme):
         backup = Backup()
         erase(acme.id, f"--email={EMAIL}", "--dry-run")
@@ -135,6 +136,7 @@ class TestWithTheLog:
 
         assert not models.Connection.objects.get().shares_orders
 
+    @pytest.mark.sample("True")
     @pytest.mark.parametrize("is_raised", [False, True])
     def test_a_replaced_method_is_not_charged(self, assistant, is_raised):
         grant(assistant)
@@ -149,6 +151,7 @@ class TestWithTheLog:
 
         assert buy(assistant) == "mandate_revoked"
 
+    @pytest.mark.extended
     def test_a_merchants_restrictions_outlast_a_replaced_method(self, assistant, acme):
         budget, backup = grant(assistant), Backup()
         grant(assistant)
@@ -178,6 +181,7 @@ class TestWithTheLog:
         assert after_restore(f"--log={log_folder}")[1] == ""
         assert buy(assistant) == PAID
 
+    @pytest.mark.extended
     def test_only_lost_restrictions_of_mandates_are_applied(self, acme):
         resumed, revoked = new_mandate(acme, max_total=100, max_per_day=50), new_mandate(acme)
         change_mandate(acme, resumed, "suspend")

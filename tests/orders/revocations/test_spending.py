@@ -104,6 +104,7 @@ def test_a_retry_that_recovers_its_payment_under_a_suspended_mandate_counts_once
     assert spent_and_held(acme, mandate) == (3500, 0)
 
 
+@pytest.mark.sample("False-True-0")
 @pytest.mark.parametrize(("refunds_restore", "spent"), [(True, 0), (False, 3500)])
 @pytest.mark.parametrize("is_recovered", [True, False])
 def test_a_refunded_lost_payment_follows_the_mandates_terms(
@@ -150,6 +151,7 @@ def test_a_payment_of_an_earlier_release_is_reported_as_not_counted(acme, monkey
     assert output.count("payment_not_counted") == 1
 
 
+@pytest.mark.extended
 def test_a_consent_that_was_pending_grants_no_budget(assistant):
     assistant.buyer_pays(assistant.cart(1), "challenge", budget="100")
 
@@ -171,7 +173,7 @@ def test_resuming_leaves_a_card_frozen_that_the_provider_has_frozen(acme, settin
     assert card.statuses == ("frozen", "inactive")
 
 
-@pytest.mark.sample("options0")
+@pytest.mark.extended
 @pytest.mark.parametrize("options", [(), ("--keep-mandates",)])
 def test_only_workers_write_to_the_provider(assistant, acme, stripe, options):
     budget, card, backup = grant(assistant), new_card(acme, max_total=5000), Backup()
@@ -201,6 +203,7 @@ def test_only_workers_cancel_a_hand_off(acme, stripe):
     assert Operation.objects.get().status == "failed"
 
 
+@pytest.mark.extended
 def test_going_live_frees_a_lost_test_payment(acme):
     mandate, backup = new_mandate(acme), Backup()
     purchase(acme, mandate)
@@ -239,7 +242,7 @@ class TestALostBudget:
         assert buy(assistant) == OVER_LIMIT
         assert check_mandates(Merchant.objects.get()) == []
 
-    @pytest.mark.sample("remove")
+    @pytest.mark.extended
     @pytest.mark.parametrize("end", [remove, reconnect])
     def test_counts_if_its_predecessor_ended_after_the_backup(self, assistant, acme, end):
         budget, backup = grant(assistant), Backup()
@@ -329,6 +332,7 @@ class TestAnUnreadProvider:
         assert acme.complete(checkout, new_key()).status == 409
         assert spent_and_held(acme, mandate) == (3500, 0)
 
+    @pytest.mark.extended
     def test_can_be_given_up(self, acme, skip):
         mandate = new_mandate(acme)
         skip(Backup())
@@ -349,6 +353,7 @@ class TestAnUnreadProvider:
 
         assert acme.complete(checkout, new_key()).status == 409
 
+    @pytest.mark.extended
     def test_has_its_older_authorisations_read_too(self, acme, stripe, skip):
         stripe.shift_clock(-24 * 3600)
         _, _, order = bought(acme, capture="manual")

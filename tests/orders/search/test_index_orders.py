@@ -61,6 +61,7 @@ def names() -> set[str]:
 
 
 class TestAPurchase:
+    @pytest.mark.extended
     def test_writes_no_terms_and_is_found_before_and_after_indexing(
         self, acme: Shop, rival: Shop
     ) -> None:
@@ -87,6 +88,7 @@ class TestAPurchase:
             assert index_orders(time_limit=TIME_LIMIT) == backlog
         assert names() == {"xenia", "yusuf", "quist"}
 
+    @pytest.mark.extended
     def test_is_found_by_each_declined_attempt(self, acme: Shop) -> None:
         checkout, keys = acme.checkout(), [new_key(), new_key()]
         for key in keys:

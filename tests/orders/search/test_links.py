@@ -57,6 +57,7 @@ def test_the_link_that_confirms_an_address_finds_its_order(acme, rival, order):
     assert (found(link, acme), found(link, rival)) == ([order.checkout_id], [])
 
 
+@pytest.mark.extended
 def test_pages_open_the_order_and_never_repeat_the_secret(acme, rival, order):
     link = SITE + order_path(order)
     query, secret = f"?q={quote(link)}", link[-32:]
@@ -74,6 +75,7 @@ def test_pages_open_the_order_and_never_repeat_the_secret(acme, rival, order):
     assert rival.orders(q=link) == []
 
 
+@pytest.mark.extended
 def test_a_key_that_contains_an_id_is_still_a_key(acme, order):
     key, checkout_id = f"{SITE}/{new_key()}/{order.id}/pay", acme.checkout()
     acme.complete(checkout_id, key)

@@ -29,6 +29,7 @@ def bought(shop, number=None):
     return Order.objects.get(id=shop.bought(**changes))
 
 
+@pytest.mark.extended
 def test_any_spelling_of_a_postcode_finds_any_other_in_an_older_index(acme):
     order = bought(acme)
 
@@ -46,6 +47,7 @@ def test_any_spelling_of_a_postcode_finds_any_other_in_an_older_index(acme):
     assert found("babbage sw1a1aa", acme) == found("11455", acme) == []
 
 
+@pytest.mark.sample("1002")
 @pytest.mark.parametrize("store_number", ["1002", "#1002"])
 def test_a_number_finds_the_stores_order_first_and_then_sarvexs(acme, store_number):
     first, second = bought(acme, store_number), bought(acme)
@@ -79,6 +81,7 @@ def test_bulk_shipping_takes_only_the_number_that_an_order_shows(acme):
     }
 
 
+@pytest.mark.extended
 def test_every_parcel_is_found_before_and_after_indexing(acme):
     order = Order.objects.get(id=buy_items(acme))
     for number in ("AB111111111GB", "CD222222222GB"):

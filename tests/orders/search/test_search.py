@@ -97,6 +97,7 @@ class TestAnId:
             assert found(text, rival) == [], text
         assert search(external.reference, merchants=[acme.id]).named.movements == [external]
 
+    @pytest.mark.extended
     def test_finds_a_declined_checkout(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
@@ -125,6 +126,7 @@ class TestAnId:
         for text in (order_number, email):
             assert found(text, None) == [checkout], text
 
+    @pytest.mark.extended
     def test_replayed_request_id_finds_the_original_purchase(
         self, acme: Shop, order: Order, stripe: SandboxControl
     ) -> None:
@@ -141,6 +143,7 @@ class TestAnId:
     def test_unknown_id_finds_nothing(self, acme: Shop, text: str) -> None:
         assert not matches_in(search(text, merchants=[acme.id]))
 
+    @pytest.mark.extended
     def test_is_found_by_its_last_characters(self, acme: Shop, stripe: SandboxControl) -> None:
         order = Order.objects.get(id=acme.bought(metadata={"merchant_order_id": "W-2026/1047"}))
         declined = acme.checkout(metadata={"merchant_order_id": "W-2026/1048"})
@@ -169,12 +172,14 @@ class TestAnAmount:
     def test_matches_in_any_common_format(self, acme: Shop, order: Order, text: str) -> None:
         assert found(text, acme) == [order.checkout_id]
 
+    @pytest.mark.sample("-35")
     @pytest.mark.parametrize(
         "text", ["3500", "3,500", "35.000", "35 EUR", "350", "35.01", "-35", "35 USD EUR"]
     )
     def test_that_differs_is_not_found(self, acme: Shop, order: Order, text: str) -> None:
         assert found(text, acme) == []
 
+    @pytest.mark.extended
     def test_has_as_many_decimals_as_its_currency(self, acme: Shop, stripe: SandboxControl) -> None:
         def buy(currency: str, unit_amount: int) -> str:
             line = {"quantity": 1, "unit_amount": unit_amount}
@@ -219,6 +224,7 @@ class TestAnAmount:
 
 
 class TestABuyer:
+    @pytest.mark.sample("Zo\\xeb van")
     @pytest.mark.parametrize(
         "text",
         [
@@ -295,6 +301,7 @@ class TestAResult:
         assert [purchase.id for purchase in result.purchases] == [checkouts[2], checkouts[1]]
         assert str(result.count) == "4"
 
+    @pytest.mark.extended
     def test_lists_unknown_outcomes_first(self, acme: Shop, stripe: SandboxControl) -> None:
         unknown, later = acme.checkout(buyer=BUYER), acme.checkout(buyer=BUYER)
         assert acme.complete(unknown, new_key(), "pm_sandbox_drop_after").status == 202

@@ -52,6 +52,7 @@ def found(text: str, shop: Shop) -> list[str]:
 
 
 class TestAName:
+    @pytest.mark.sample("\\u0418\\u0432\\u0430\\u043d\\u043e\\u0432")
     @pytest.mark.parametrize("names", EQUIVALENT_NAMES, ids=lambda names: names[0])
     def test_is_found_in_every_spelling(self, acme: Shop, names: list[str]) -> None:
         checkouts = {acme.checkout(buyer={"name": name}) for name in names}
@@ -60,6 +61,7 @@ class TestAName:
         for name in names:
             assert set(found(name, acme)) == checkouts, name
 
+    @pytest.mark.extended
     @pytest.mark.parametrize(("name", "parts"), PARTS)
     def test_is_found_by_its_parts(self, acme: Shop, name: str, parts: list[str]) -> None:
         checkout = acme.checkout(buyer={"name": name})
@@ -69,6 +71,7 @@ class TestAName:
         for other in ("明王", "中田", "수철", "ndqvist", "Anne"):
             assert found(other, acme) == [], other
 
+    @pytest.mark.sample("Lindqvisst")
     @pytest.mark.parametrize("typo", ["Lindqvits", "Lindqist", "Lindqvisst", "Kindqvist"])
     def test_with_a_typo_is_a_fuzzy_match(self, acme: Shop, rival: Shop, typo: str) -> None:
         checkout = acme.checkout(buyer={"name": "Anna Lindqvist"})
@@ -94,6 +97,7 @@ class TestAName:
             assert found(name, acme) == [checkout]
 
 
+@pytest.mark.extended
 class TestAPurchase:
     def test_is_found_by_item_address_and_tracking_number(
         self, acme: Shop, stripe: SandboxControl

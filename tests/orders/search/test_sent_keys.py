@@ -42,6 +42,7 @@ def found(key, shop=None):
 
 
 class TestSentKey:
+    @pytest.mark.extended
     def test_finds_the_purchase_for_its_merchant_and_its_agent_only(self, acme, rival, ada):
         key = new_key()
         checkout = ada.open(key=key)
@@ -79,6 +80,7 @@ class TestSentKey:
         assert look_up(acme, key).json()["answer_status"] == 402
         assert len(found(key, acme)) == 3
 
+    @pytest.mark.extended
     def test_finds_the_checkout_of_a_rejected_request(self, acme, ada):
         checkout, key = ada.open(), new_key()
         ada.complete(checkout)

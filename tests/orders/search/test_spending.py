@@ -50,6 +50,7 @@ def test_finds_each_object_by_each_name_and_only_for_its_merchant(acme, rival):
             assert (text, found(acme, text), found(rival, text)) == (text, [object_id], [])
 
 
+@pytest.mark.extended
 def test_finds_a_paypal_payout_by_its_batch_and_its_beneficiary_by_email(stripe):
     shop = open_shop("acme", handlers=("paypal",))
     payee = new_payee(shop)

@@ -148,6 +148,7 @@ def test_finds_the_amount_that_was_charged_in_error(
         assert found(text, rival) == [], text
 
 
+@pytest.mark.extended
 def test_a_staff_search_does_not_list_the_merchants(acme: Shop) -> None:
     with CaptureQueriesContext(connection) as queries:
         for text in ("nobody", "order 987654", "9876.54", "nobody@example.com", "pi_nothing"):

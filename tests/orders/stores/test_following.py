@@ -252,6 +252,7 @@ class TestAnHttpStore:
         http_store.connect(acme)
         return http_store
 
+    @pytest.mark.extended
     def test_gets_lines_tax_and_one_restock(self, acme, store):
         order_id = buy(acme, items(POSTER=2))
         store.drop("order.refund", after=True)
@@ -312,6 +313,7 @@ class TestAnHttpStore:
 
         assert store.sql("SELECT stock FROM products WHERE sku = 'POSTER'")[0]["stock"] == stock
 
+    @pytest.mark.extended
     def test_written_for_an_earlier_release_is_not_sent_the_new_action(self, acme, store):
         store.edit("order.", lambda body: body["order"].pop("shipping_reference"), times=100)
         order_id = buy(acme, items(POSTER=2))
@@ -322,6 +324,7 @@ class TestAnHttpStore:
         assert store.received("order.update_shipping") == []
 
 
+@pytest.mark.extended
 def test_woocommerce_gets_one_note_of_a_replacement(shop, woo):
     order_id = buy(shop)
     do(shop, order_id, "ship")

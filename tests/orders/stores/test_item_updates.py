@@ -29,6 +29,7 @@ def assign(merchant, order_id):
 
 @pytest.mark.usefixtures("shop")
 class TestWooCommerce:
+    @pytest.mark.extended
     def test_gets_the_units_that_a_capture_left_out(self, acme, woo):
         order_id = buy(acme, capture="manual")
         sync(order_id)
@@ -60,6 +61,7 @@ class TestWooCommerce:
         assert (woo.stock("MUG"), woo.stock("TEE")) == (10, 10)
         assert net_tax(woo) == {"State": 0, "City": 0}
 
+    @pytest.mark.extended
     def test_gets_a_note_with_the_tax_of_the_assigned_items(self, acme, woo):
         woo.edit_product("TEE", tax_status="none")
         order_id = take_amount(acme, "refund")
@@ -70,6 +72,7 @@ class TestWooCommerce:
 
         assert "their tax is 0.00 USD" in notes(woo)[-1]
 
+    @pytest.mark.extended
     def test_gets_a_note_not_to_pack_a_free_sample(self, acme, woo):
         woo.add_product("SAMPLE", "0", name="Sample")
         order_id = buy(acme, items(MUG=1, SAMPLE=1))

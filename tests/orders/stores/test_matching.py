@@ -153,6 +153,7 @@ SHOPS = {
 }  # fmt: skip
 
 
+@pytest.mark.extended("a few letters in common", "partial", "short words")
 @pytest.mark.parametrize(("description", "expected"), SHOPS.values(), ids=SHOPS)
 def test_finds_products_as_buyers_name_them(acme, description, expected):
     names = sorted({name.lstrip("~") for results in expected.values() for name in results})

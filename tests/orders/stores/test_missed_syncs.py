@@ -35,10 +35,12 @@ def count_syncs(row):
     return sync_due(row.store.merchant_id)
 
 
+@pytest.mark.extended
 def test_an_order_without_a_reason_for_a_hold_is_left_alone(row):
     assert count_syncs(row) == 0
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "reason",
     [
@@ -59,6 +61,7 @@ def test_a_held_order_is_synced_unless_it_is_old(woo, row, reason):
     assert woo.order(row.stored_id)["status"] == "on-hold"
 
 
+@pytest.mark.extended
 def test_a_former_store_is_synced_only_while_it_has_recent_orders(row):
     Order.objects.filter(id=row.pk).update(charged_twice=True)
     Merchant.objects.filter(id=row.store.merchant_id).update(store=None)

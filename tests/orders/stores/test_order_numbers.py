@@ -51,6 +51,7 @@ def numbers_in(text):
     return set(re.findall(r'["#](1001|120)\b', text))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("protocol", ["mcp", "ucp", "acp"])
 def test_a_completion_has_no_number_before_the_store_does(acme, store, protocol):
     entry, cart, key = ENTRY_POINTS[protocol](acme), open_cart(acme, **HOME), new_key()
@@ -95,6 +96,7 @@ def test_an_email_that_cannot_wait_longer_names_the_id(acme, store, settings):
     assert Mail.objects.get(merchant=acme.id, kind=Mail.Kind.RECEIPT).subject.endswith(order.id)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("first", ["120", "WEB-120"])
 def test_every_number_that_an_order_has_had_finds_it(acme, rival, store, first):
     order = buy(acme)

@@ -31,6 +31,7 @@ def pictures(page):
     return re.findall(r'<img [^>]*src="([^"]*(?:shop\.example|/picture)[^"]*)"', page)
 
 
+@pytest.mark.extended
 def test_the_merchant_sees_the_buyers_picture_while_the_store_is_down(acme, store):
     checkout_id, viewer = open_cart(acme, items(CAP=1)), member_of(acme, "viewer")
     assert pictures(Tab(acme, checkout_id).text) == [CAP]
@@ -49,6 +50,7 @@ def test_a_failed_lookup_leaves_the_other_pictures(acme, store):
     assert pictures(Tab(acme, checkout_id).text) == [HAT]
 
 
+@pytest.mark.extended
 def test_a_failed_lookup_is_repeated_after_a_minute(acme, store):
     checkout_id = open_cart(acme, items(CAP=1))
     store.down()

@@ -145,6 +145,7 @@ class TestFindProducts:
 
         assert {query: skus(find(shop, q=query)) for query in QUERIES} == expected
 
+    @pytest.mark.sample("in_http_store")
     def test_keeps_the_ranking_across_pages(self, shop):
         for query in ("mugs", "clothing"):
             pages = [by_rest(shop, q=query, limit=1)]
@@ -159,6 +160,9 @@ class TestFindProducts:
         assert skus(by_mcp(shop, q="tees", max_price=2000, in_stock=True)) == ["TEE-WM"]
         assert skus(by_rest(shop, sku="CAN", max_price=0)) == []
 
+    @pytest.mark.sample(
+        "in_catalogue-green hoodie for the winter", "in_woocommerce-green hoodie for the winter"
+    )
     @pytest.mark.parametrize("query", ["hooddie", "green hoodie for the winter"])
     def test_says_when_results_are_only_near(self, shop, query):
         first = by_rest(shop, q=query, limit=1)

@@ -41,6 +41,7 @@ def ship(woo, row, mugs=0):
     return poll(row)
 
 
+@pytest.mark.extended
 def test_a_cancellation_voids_nothing_until_the_store_says_that_it_has_not_shipped(acme, woo, row):
     request = requested(acme, row.order_id)
     woo.fault("error_before", route="orders/*", method="GET")
@@ -93,6 +94,7 @@ def withdraw(acme, row, **typed):
 
 
 class TestCaptureByItem:
+    @pytest.mark.sample("3-asked0-expected0")
     @pytest.mark.parametrize(
         ("mugs", "asked", "expected"),
         [
@@ -113,6 +115,7 @@ class TestCaptureByItem:
         assert "Quantity (up to 3)" in form
         assert "returned" not in form.lower()
 
+    @pytest.mark.extended
     def test_restocks_only_unshipped_units(self, acme, woo, row):
         ship(woo, row, 2)
 
@@ -122,6 +125,7 @@ class TestCaptureByItem:
 
 
 class TestWithdrawal:
+    @pytest.mark.extended("0-typed1-Capture")
     @pytest.mark.parametrize(
         ("mugs", "typed", "button"),
         [(0, {"quantity_0": "0"}, "Capture"), (0, {}, "Capture"), (3, {}, "Capture items")],
@@ -164,6 +168,7 @@ class TestLapsedAuthorisation:
         do(acme, order_id, "capture")
         return sync(order_id)
 
+    @pytest.mark.sample("webhook")
     def test_holds_the_next_order(self, acme, woo, row, manager, lapse):  # noqa: F811
         first = ship(woo, row)
         # An authorisation outlasts its checkout by days.
@@ -180,6 +185,7 @@ class TestLapsedAuthorisation:
         assert acme.order_action(second.order_id, "ship").status >= 400
         do(acme, second.order_id, "ship", despite_holds=["likely_duplicate"])
 
+    @pytest.mark.extended
     def test_keeps_the_checkout_payable_after_a_second_lapse(self, acme, woo, row, lapse):
         lapse(first := ship(woo, row))
         order_id = acme.complete(first.checkout_id, new_key()).json()["order_id"]
@@ -189,11 +195,13 @@ class TestLapsedAuthorisation:
 
         assert acme.complete(first.checkout_id, new_key()).status == 200
 
+    @pytest.mark.extended
     def test_holds_nothing_if_nothing_has_shipped(self, acme, woo, row, lapse):
         lapse(first := poll(row))
 
         assert woo.order(self.pay_again(acme, first).stored_id)["status"] == "processing"
 
+    @pytest.mark.sample("capture")
     def test_says_that_items_have_shipped(self, acme, woo, row, manager, mails, lapse):  # noqa: F811
         order = ship(woo, row)
         new_mails(acme, mails, to=order.buyer["email"])

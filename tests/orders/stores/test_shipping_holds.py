@@ -64,6 +64,7 @@ class TestHttpStore:
         assert [update["shipping_holds"] for update in updates(store)] == [held, [], held, [], []]
         assert len({r["idempotency_key"] for r in store.received("order.update_holds")}) == 4
 
+    @pytest.mark.extended
     def test_is_held_before_the_payment_and_released_after_the_items(self, acme, store):
         order_id = acme.bought(**BEANS_AND_MUGS)
         do(acme, order_id, "refund", amount=1800)
@@ -74,6 +75,7 @@ class TestHttpStore:
 
         assert " ".join(writes(store)) == "create update_holds pay refund update_items update_holds"
 
+    @pytest.mark.extended
     def test_packs_nothing_of_a_refunded_order_that_it_keeps_open(self, acme, store):
         store.edit("order.refund", lambda body: store.set_status(body["order_id"], "open"))
         order_id = acme.bought(**BEANS_AND_MUGS)
@@ -96,6 +98,7 @@ class TestHttpStore:
 
         assert codes(updates(store)[-1]) == []
 
+    @pytest.mark.extended
     def test_leaves_out_units_while_their_refund_is_pending(self, acme, store):
         order_id = acme.bought("pm_card_pendingRefund", **BEANS_AND_MUGS)
         sync(order_id)
@@ -114,7 +117,7 @@ class TestHttpStore:
 
         assert [codes(update) for update in updates(store)] == [["refund_pending"]]
 
-    @pytest.mark.sample("bounced")
+    @pytest.mark.sample("declined")
     @pytest.mark.parametrize(
         "failure", [pytest.param("declined", marks=pytest.mark.fast), "pending", "bounced"]
     )
@@ -136,6 +139,7 @@ class TestHttpStore:
         acme.order_action(order_id, "refund", MUGS)
         sync(order_id)
 
+    @pytest.mark.extended
     def test_that_shipped_before_receiving_the_hold_has_shipped_everything(
         self, acme, stripe, store
     ):
@@ -271,6 +275,7 @@ class TestWithheldPayment:
         assert (order["status"], codes(order)) == ("confirmed", ["fraud_warning"])
         assert "Withheld payment released" in manager.see(f"/orders/{order_id}")
 
+    @pytest.mark.sample("True")
     @pytest.mark.parametrize("is_synced", [False, True])
     def test_is_not_sent_despite_a_hold_that_the_form_did_not_show(
         self, acme, stripe, old_store, is_synced
@@ -355,6 +360,7 @@ class TestWithheldPayment:
 
 @pytest.mark.usefixtures("shop")
 class TestWooCommerce:
+    @pytest.mark.extended
     def test_gets_a_note_when_holds_begin_change_end_and_return(self, acme, woo):
         order_id = buy(acme)
         sync(order_id)
@@ -374,12 +380,14 @@ class TestWooCommerce:
         assert "No items were chosen" in changed
         assert ended.startswith("No longer on hold")
 
+    @pytest.mark.extended
     def test_gets_a_note_to_leave_out_the_units_of_a_failed_refund(self, acme, stripe, woo):
         sync(fail_refund(acme, stripe, "pending"))
 
         [note] = notes(woo)
         assert "Leave out 2 × Mug." in note
 
+    @pytest.mark.extended
     def test_gets_the_note_again_after_a_restore(self, acme, woo):
         order_id, merchant = buy(acme), Merchant.objects.get(id=acme.id)
         requested(acme, order_id)

@@ -38,6 +38,7 @@ def test_an_unreported_dashboard_refund_is_not_paid_again(acme, store, stripe, m
     assert (requested(order_id), len(mails(acme))) == ((600, None), 1)
 
 
+@pytest.mark.extended
 def test_a_pending_or_failed_refund_is_not_requested_again(acme, store, stripe, manager):
     order_id = refunded_by_staff(acme, store, "pm_card_pendingRefund")
     refund = acme.order_action(order_id, "refund", {"amount": 1000}).json()
@@ -68,6 +69,7 @@ def test_an_outage_of_the_store_or_provider_can_be_retried(acme, store, stripe, 
     assert (acme.order(order_id)["amount_refunded"], requested(order_id)) == (1000, None)
 
 
+@pytest.mark.extended
 def test_a_dispute_suspends_the_request(acme, store, stripe):
     order_id = refunded_by_staff(acme, store)
     dispute = stripe.dispute(acme.order(order_id)["payment"]["reference"], account=acme.account)
@@ -82,6 +84,7 @@ def test_a_dispute_suspends_the_request(acme, store, stripe):
     assert requested(order_id) == (1000, None)
 
 
+@pytest.mark.extended
 def test_a_deletion_that_the_store_does_not_list_is_found(acme, store):
     order_id = refunded_by_staff(acme, store)
     store.sql("DELETE FROM refunds")
@@ -151,6 +154,7 @@ def test_managers_are_asked_to_void_an_authorisation(acme, store):
     sync(order_id)
 
 
+@pytest.mark.extended
 def test_a_stores_own_lower_total_requests_nothing(acme, store):
     order_id = acme.bought()
     sync(order_id)

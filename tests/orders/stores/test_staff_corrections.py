@@ -24,6 +24,7 @@ from tests.real_shop.test_staff_changes import (
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.extended
 def test_a_removal_that_was_paid_another_way_agrees_without_its_lines(sale, manager):
     remove_mug_and_tee(sale)
     manager.do(f"/orders/{sale.id}/store-refund-paid", note="Cash")
@@ -45,6 +46,7 @@ def test_a_corrected_entry_keeps_its_payment(woo, sale, manager):
     assert requested(sale.id) == (550, None)
 
 
+@pytest.mark.extended
 def test_a_pending_refund_does_not_hide_a_removal_of_refunded_items(sale):
     sale.act("refund", line_items=MUG + TEE)
     Order.objects.filter(id=sale.id).update(amount_refund_pending=500)

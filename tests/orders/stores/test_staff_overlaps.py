@@ -33,7 +33,7 @@ def refund_amount(woo, sale, amount, line=None):
     sale.sync()
 
 
-@pytest.mark.sample("20.00-None-None")
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("amount", "line", "left"),
     [
@@ -61,7 +61,7 @@ def test_a_refunds_reason_does_not_make_it_the_stores(woo, sale):
     assert requested(sale.id) == (1000, None)
 
 
-@pytest.mark.sample("15.00")
+@pytest.mark.extended
 @pytest.mark.parametrize("amount", ["15.00", "20.00"])
 def test_a_payment_made_another_way_explains_only_its_own_amount(woo, sale, manager, amount):
     Order.objects.filter(id=sale.id).update(amount_refunded_offline=2000)
@@ -89,6 +89,7 @@ def test_finance_also_confirms_that_a_refund_is_additional(woo, sale):
     assert sale.in_sarvex()["amount_refunded"] == 1500
 
 
+@pytest.mark.extended
 def test_a_swapped_unit_ships(woo, sale):
     mug, tee = sale.in_shop()["line_items"]
     two = {"id": mug["id"], "quantity": 2, "subtotal": "30.00", "total": "30.00"}
@@ -98,6 +99,7 @@ def test_a_swapped_unit_ships(woo, sale):
     assert (sale.in_sarvex()["status"], sale.row.state) == ("shipped", "synced")
 
 
+@pytest.mark.extended
 def test_a_short_shipment_without_its_refund_differs(sale, manager):
     route = refund_mug(sale)
     sale.edit_in_shop(status="completed")
@@ -145,6 +147,7 @@ def test_an_amount_beside_items_may_be_for_a_return(acme, woo, sale, manager):
     assert_nets(sale, "44.00")
 
 
+@pytest.mark.extended
 def test_a_removal_does_not_delete_a_refund_by_amount(sale):
     sale.act("refund", amount=2300)
     sale.edit_in_shop(line_items=[{"id": sale.in_shop()["line_items"][1]["id"], "quantity": 0}])
@@ -166,6 +169,7 @@ def test_a_removal_of_a_refunded_amount_is_deducted_once(sale, manager, amount, 
     assert_nets(sale, net)
 
 
+@pytest.mark.extended
 def test_a_settled_entry_does_not_match_a_second_refund_of_its_line(woo, sale):
     refund_mug(sale)
     sale.act("refund", line_items=MUG)
@@ -214,7 +218,7 @@ def test_a_refund_by_amount_stays_with_the_entry_that_it_paid(sale, manager):
     assert requested(sale.id) == (2200, {1: 1})
 
 
-@pytest.mark.sample("failed0-left0")
+@pytest.mark.extended
 @pytest.mark.parametrize(("failed", "left"), [(TEE, (1650, {0: 1})), (MUG + TEE, None)])
 def test_a_failed_refund_that_is_paid_another_way_settles_only_its_items(
     merchant, staff, stripe, manager, failed, left
@@ -232,7 +236,7 @@ def test_a_failed_refund_that_is_paid_another_way_settles_only_its_items(
     assert requested(sale.id) == left
 
 
-@pytest.mark.sample("capture0")
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "capture",
     [{"amount": 3850}, {"line_items": [{"index": 0, "quantity": 2}], "shipping_amount": 550}],
@@ -263,6 +267,7 @@ class TestCaptureAfterStaffRemoveItems:
         assert "38.50 USD off in your store. Send the amount" in response.json()["detail"]
         sale.act("capture", amount=7700)
 
+    @pytest.mark.extended
     def test_is_left_to_a_manager(self, merchant, sale):
         shipper, path = member_of(merchant, "shipper"), f"/orders/{sale.id}/capture"
 
@@ -299,6 +304,7 @@ def test_a_capture_needs_an_amount_while_a_cancellation_is_pending(acme):
     assert acme.order_action(order_id, "capture", {"amount": 3500}).status == 200
 
 
+@pytest.mark.extended
 def test_a_refund_that_a_restore_lost_is_not_sent_again(acme, sale, stripe, manager):
     refund_mug(sale)
     manager.do(f"/orders/{sale.id}/store-refund")
@@ -314,6 +320,7 @@ def test_a_refund_that_a_restore_lost_is_not_sent_again(acme, sale, stripe, mana
     assert_nets(sale, "60.50")
 
 
+@pytest.mark.extended
 def test_a_fee_is_paid_back_to_an_erased_buyer(merchant, staff, woo, manager):
     woo.add_fee("Gift wrap", "4.00")
     sale = sell(merchant, staff)
@@ -338,6 +345,7 @@ def test_an_added_item_leaves_with_the_completion_after_a_fulfilment(woo, sale):
     assert [[item["sku"] for item in box] for box in boxes] == [["MUG", "TEE"], ["CAP"]]
 
 
+@pytest.mark.extended
 def test_a_return_of_the_second_size_adds_no_parcel(woo, merchant, staff, manager):
     parent = woo.add_product("POLO", "", type="variable")
     for size in "ML":

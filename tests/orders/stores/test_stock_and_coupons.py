@@ -97,7 +97,7 @@ class TestRemovedUnits:
 
         assert (woo.stock("TEE"), len(woo.refunds())) == (10, 2)
 
-    @pytest.mark.sample("SHIRT")
+    @pytest.mark.extended
     @COUNTED_BY
     def test_leave_the_remaining_units_to_a_later_restock(self, acme, woo, owner):
         add_variation(woo, owner)
@@ -193,7 +193,7 @@ class TestCoupon:
         assert (self.users(woo), woo.stock("MUG")) == ([BUYER["email"]], 7)
         assert woo.order(stored_id)["status"] == "cancelled"
 
-    @pytest.mark.sample("1-drop_before")
+    @pytest.mark.extended
     @LOST
     @pytest.mark.parametrize("nth", [1, 2])
     def test_is_returned_after_a_lost_request(self, acme, woo, order_id, fault, nth):
@@ -216,6 +216,7 @@ class TestCoupon:
 
         assert (self.users(woo), woo.stock("MUG")) == ([], 10 if restock else 7)
 
+    @pytest.mark.extended
     def test_is_returned_only_after_a_full_refund(self, acme, woo, order_id):
         do(acme, order_id, "refund", line_items=units(3, 1), restock=True)
         sync(order_id)
@@ -234,6 +235,7 @@ class TestCoupon:
 
         assert (self.users(woo), notes(woo)) == ([BUYER["email"]], [])
 
+    @pytest.mark.extended
     def test_stays_used_if_an_earlier_release_cancelled(self, acme, woo, order_id):
         do(acme, order_id, "refund")
         StoreOrder.objects.filter(order_id=order_id).update(returns_codes=False)

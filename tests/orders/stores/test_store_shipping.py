@@ -41,7 +41,7 @@ def count_writes(woo):
     return sum(request["method"] != "GET" for request in woo.requests())
 
 
-@pytest.mark.sample("refund")
+@pytest.mark.extended
 @pytest.mark.parametrize("edit", ["refund", "remove"])
 def test_a_short_shipment_leaves_out_the_unit(acme, woo, row, edit):
     shirt = woo.order(row.stored_id)["line_items"][1]["id"]
@@ -102,6 +102,7 @@ class TestFulfilments:
         poll(row)
         assert decide(acme, request, "accept").status == 200
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("is_swapped", [False, True])
     def test_are_checked_while_a_write_is_rejected(self, acme, woo, row, is_swapped):
         woo.add_product("CAP", "19.99")
@@ -116,6 +117,7 @@ class TestFulfilments:
 
         assert decide(acme, request, "accept").status == (409 if is_swapped else 200)
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("number", ["A", ""])
     def test_of_a_swapped_item_replace_its_parcel(self, acme, woo, row, number):
         woo.add_product("CAP", "19.99")
@@ -135,6 +137,7 @@ class TestFulfilments:
         assert not {"swapped_items", "is_reopened"} & {*first, *second}
         assert current(acme, request)["status"] == "closed"
 
+    @pytest.mark.sample("contents1-were exchanged")
     @pytest.mark.parametrize(
         ("contents", "refusal"),
         [([{0: 3, 1: 1}], "has swapped"), ([{0: 3}, {1: 1}], "were exchanged")],
@@ -203,6 +206,7 @@ class TestFulfilments:
 
 
 class TestACustomStatus:
+    @pytest.mark.extended
     def test_ships_the_order_only_if_it_says_so(self, woo, row):
         for status in ("ready-to-ship", "awaiting-shipment", "partially-shipped"):
             woo.set_status(row.stored_id, status)
@@ -235,6 +239,7 @@ class TestACustomStatus:
 
 
 class TestAnEditedAddress:
+    @pytest.mark.extended
     def test_is_followed_and_not_written_back(self, acme, woo, row):
         writes, names = count_writes(woo), {"first_name": "Bo", "last_name": "van Dyke"}
         woo.edit_order(row.stored_id, shipping=names)
@@ -250,6 +255,7 @@ class TestAnEditedAddress:
         assert woo.order(row.stored_id)["shipping"]["address_1"] == MOVED["line1"]
         assert poll(row).shipping_address == MOVED
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("edit", [{"status": "completed"}, {"shipping": {"city": "Oakland"}}])
     def test_does_not_undo_an_unwritten_correction(self, acme, woo, row, edit):
         do(acme, row.order_id, "shipping", shipping_address=MOVED)
@@ -266,6 +272,7 @@ class TestAnEditedAddress:
         assert not ShippingCorrection.objects.filter(order=row.order_id).exists()
 
 
+@pytest.mark.extended
 def test_reconciliation_does_not_sync_an_earlier_releases_order_again(row):
     rows = StoreOrder.objects.filter(pk=row.pk)
     rows.update(shipping_digest="")

@@ -91,6 +91,7 @@ def sent(woo, write):
 
 
 class TestAnOrder:
+    @pytest.mark.extended
     def test_is_written_paid_and_gets_the_stores_number(self, acme, woo):
         woo.configure(order_number_prefix="WC-")
         order_id = buy(acme)
@@ -107,6 +108,7 @@ class TestAnOrder:
         sync_due()
         assert acme.get("{m}/events").json()["data"][-1]["data"]["merchant_order_id"] == number
 
+    @pytest.mark.extended
     def test_is_not_read_again_for_sarvexs_own_changes(self, acme, woo):
         order_id = buy(acme)
         claims = sync(order_id).claims
@@ -115,6 +117,7 @@ class TestAnOrder:
 
         assert row_of(order_id).claims == claims
 
+    @pytest.mark.extended
     def test_priced_by_the_merchant_is_written_unless_it_has_a_merchant_order_id(self, acme, woo):
         acme.bought(metadata={"merchant_order_id": "1001"})
         sync(acme.bought())
@@ -133,6 +136,7 @@ class TestAnOrder:
         assert summary(woo) == [("refunded", "30.00", ["-20.00", "-5.00", "-5.00"])]
         assert woo.gateway_refunds() == 0
 
+    @pytest.mark.extended
     def test_skips_a_refund_that_staff_entered_by_hand(self, acme, woo):
         order_id = buy(acme)
         woo.refund(sync(order_id).stored_id, "5.00")
@@ -141,7 +145,7 @@ class TestAnOrder:
         assert sync(order_id).state == "synced"
         assert summary(woo) == [("processing", "30.00", ["-5.00"])]
 
-    @pytest.mark.sample("capture-body0-expected0")
+    @pytest.mark.extended
     @pytest.mark.parametrize(
         ("action", "body", "expected"),
         [
@@ -171,6 +175,7 @@ class TestAnOrder:
 
         assert summary(woo) == [("processing", "30.00", ["-5.00"])]
 
+    @pytest.mark.extended
     def test_stays_with_its_store_when_the_merchant_switches_stores(self, acme, woo, stripe):
         order_id, other = buy(acme), stripe.woocommerce(f"{acme.id}-new")
         connect(acme, other)
@@ -196,7 +201,7 @@ class TestAnUnconfirmedWrite:
         acme.order_action(order_id, "refund", {"amount": 500})
         return order_id
 
-    @pytest.mark.sample("drop_after-create")
+    @pytest.mark.extended
     @pytest.mark.parametrize("fault", ["drop_after", "error_after", "empty"])
     def test_is_found_and_not_repeated(self, woo, order_id, write, fault):
         woo.fault(fault, **WRITES[write])
@@ -206,7 +211,7 @@ class TestAnUnconfirmedWrite:
         assert (sync(order_id).state, summary(woo)) == ("synced", self.DONE)
         assert woo.stock("MUG") == 8
 
-    @pytest.mark.sample("create")
+    @pytest.mark.extended
     def test_is_repeated_only_when_it_can_no_longer_be_running(self, woo, order_id, write):
         woo.fault("drop_before", **WRITES[write])
         sync(order_id)
@@ -246,6 +251,7 @@ class TestAnUnconfirmedWrite:
 
 
 class TestSyncStores:
+    @pytest.mark.extended
     def test_for_one_merchant_leaves_the_others_alone(self, acme, woo, stripe):
         other = open_shop("other")
         connect(other, stripe.woocommerce(other.id))
@@ -257,6 +263,7 @@ class TestSyncStores:
 
 
 class TestALostLease:
+    @pytest.mark.extended
     def test_stops_its_holder_before_the_first_write(self, acme, woo):
         order_id = buy(acme)
         [lease] = leases.claim_due(limit=1, with_failing=True)
@@ -269,6 +276,7 @@ class TestALostLease:
 
 
 class TestAStoreThatIsDown:
+    @pytest.mark.extended
     def test_loses_no_order_and_is_paused(self, acme, woo):
         order_ids = [buy(acme) for _ in range(3)]
         woo.fault("error_before", status=429, html=True, times=None)
@@ -309,6 +317,7 @@ class TestAStoreThatIsDown:
 
 
 class TestAChangeInTheStore:
+    @pytest.mark.sample("manual")
     @pytest.mark.parametrize("confirm", ["automatic", "manual"])
     def test_to_completed_ships_the_order(self, acme, woo, confirm):
         Merchant.objects.filter(id=acme.id).update(confirm=confirm)
@@ -320,6 +329,7 @@ class TestAChangeInTheStore:
         assert (acme.order(order_id)["status"], row_of(order_id).state) == ("shipped", "synced")
         assert acme.mutations(mutation_type="ship")[0]["actor"] == "system:store"
 
+    @pytest.mark.extended
     def test_to_completed_waits_for_the_capture(self, acme, woo):
         order_id = buy(acme, capture="manual")
         woo.complete(sync(order_id).stored_id)
@@ -330,6 +340,7 @@ class TestAChangeInTheStore:
 
         assert (sync(order_id).state, acme.order(order_id)["status"]) == ("synced", "shipped")
 
+    @pytest.mark.extended
     def test_that_cancels_or_refunds_moves_no_money_and_is_a_discrepancy(self, acme, woo, stripe):
         cancelled, refunded = buy(acme), buy(acme)
         woo.cancel(sync(cancelled).stored_id)

@@ -86,6 +86,7 @@ def test_applies_at_every_entry_point(mugs, create):
     assert CheckoutSession.objects.get(id=checkout_id).discount_amount == 500
 
 
+@pytest.mark.extended
 def test_a_used_up_code_is_rejected_in_the_buyers_spelling(mugs):
     add_public_keys(mugs)
     add(mugs, "discount-codes", code=DOTTED, amount_off=500, max_uses=1)
@@ -99,6 +100,7 @@ def test_a_used_up_code_is_rejected_in_the_buyers_spelling(mugs):
     assert "'indirim' was not applied" in tab.submit(discount_code="indirim")
 
 
+@pytest.mark.extended
 def test_a_merchant_cannot_have_two_spellings_of_one_code(mugs):
     path = f"/merchants/{mugs.id}/discount-codes"
     assert add(mugs, "discount-codes", code=f"{DOTTED}\u200b", amount_off=1)["code"] == DOTTED
@@ -146,6 +148,7 @@ def test_an_http_store_gets_a_code_without_marks_but_with_its_letters(acme, http
     assert [m["code"] for m in cart["messages"]] == ["discount_code_invalid"] * 2
 
 
+@pytest.mark.extended
 def test_woocommerce_applies_and_counts_a_pasted_code(shop, woo):  # noqa: F811
     woo.add_coupon("save10", "10", usage_limit=1)
 

@@ -13,6 +13,7 @@ from tests.support.shops.vat_shop import BUYER
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.extended
 def test_only_a_user_with_the_button_is_advised_to_choose_not_a_duplicate(acme):
     acme.bought(buyer=BUYER)
     order_id = acme.bought(buyer=BUYER)
@@ -35,6 +36,7 @@ def test_a_shipper_is_advised_to_capture_but_not_to_void(acme):
     assert "or ask a manager to void the order" in page
 
 
+@pytest.mark.extended
 def test_a_shipper_sees_who_can_assign_an_amount(acme):
     order_id, shipper = acme.bought(), member_of(acme, "shipper")
     acme.order_action(order_id, "refund", {"amount": 2000})

@@ -68,7 +68,7 @@ def test_credentials_are_checked_stored_and_never_shown(handler):
     assert [name for name in wrong if values[name][:-4] in shown] == []
 
 
-@pytest.mark.sample("adyen")
+@pytest.mark.extended
 def test_pages_and_search_name_the_provider(shop):
     order_id, label = shop.buy(), label_of(shop.handler)
     shop.catch_up()
@@ -149,7 +149,7 @@ def test_reconciliation_is_scheduled_and_its_lag_is_reported(shop, stripe):
     assert "0 to review" in output.getvalue()
 
 
-@pytest.mark.sample("adyen", "braintree")
+@pytest.mark.extended
 def test_after_restore_waits_for_the_lists_and_finds_a_lost_charge(shop, stripe):
     order, now = buy_hours_ago(shop, stripe), timezone.now()
     lose_purchase(order["checkout_session_id"])
@@ -177,6 +177,7 @@ def test_a_removed_provider_raises_no_alert():
     assert "Furthest behind" not in staff_of("support").see(f"/admin/?merchant={shop.id}")
 
 
+@pytest.mark.extended
 def test_reconcile_provider_continues_after_one_provider_fails():
     shop = open_shop("acme", handlers=("braintree", "stripe"))
     shop.provider("braintree").fault("error_before", times=None)
@@ -252,6 +253,7 @@ def test_a_failed_capture_warns_against_shipping():
     assert "The order is shipped." in manager.do(ship, despite_failed_capture="on")
 
 
+@pytest.mark.extended
 def test_an_outcome_that_cannot_be_ruled_out_is_queued_for_staff():
     shop = open_shop("acme", handlers=("adyen",))
     order_id, staff = shop.buy(), staff_of("finance")

@@ -48,6 +48,7 @@ def test_a_new_address_needs_its_code(acme, site, mails, email):
     assert 'name="code"' not in user.see(path)
 
 
+@pytest.mark.extended
 def test_a_code_is_for_one_address_and_session(acme, mails, email):
     user, colleague = member_of(acme, "viewer"), member_of(acme, "viewer")
     code = request_code(user, email, mails)

@@ -56,7 +56,7 @@ def merchant_view(ui: str, acme: Shop) -> MerchantView:
     return MerchantView(support, "/admin/purchases/", "/", {"merchant": acme.id}, "finance")
 
 
-@pytest.mark.sample("pages")
+@pytest.mark.extended
 @in_both_uis
 def test_unknown_payment_is_found_by_each_identifier(
     acme: Shop, stripe: SandboxControl, merchant_view: MerchantView
@@ -72,7 +72,7 @@ def test_unknown_payment_is_found_by_each_identifier(
         assert "No money was taken" not in page
 
 
-@pytest.mark.sample("under_review")
+@pytest.mark.extended
 @pytest.mark.parametrize("status", ["under_review", "lost"])
 def test_disputed_order_is_never_shown_as_ready_to_ship(
     acme: Shop, stripe: SandboxControl, merchant_view: MerchantView, status: str
@@ -119,6 +119,7 @@ def test_wrong_amount_charge_shows_the_providers_amount(
     assert "may have" not in page
 
 
+@pytest.mark.extended
 def test_refund_failure_is_attributed_to_the_provider(
     acme: Shop, stripe: SandboxControl, merchant_view: MerchantView
 ) -> None:
@@ -131,6 +132,7 @@ def test_refund_failure_is_attributed_to_the_provider(
     assert "Stripe" in history[:200]
 
 
+@pytest.mark.extended
 def test_manual_resolution_offers_only_the_valid_outcome(
     acme: Shop, stripe: SandboxControl
 ) -> None:
@@ -159,6 +161,7 @@ def test_audit_log_links_a_declined_attempt_to_its_purchase(acme: Shop) -> None:
     assert headline(support.see(path))[0].startswith("Declined: ")
 
 
+@pytest.mark.extended
 def test_support_needs_approval_without_a_limit_in_the_currency(acme: Shop) -> None:
     """A USD limit does not apply to other currencies."""
     support = staff_of("support")

@@ -152,6 +152,7 @@ class TestALiveMerchant:
         manager.client.post(earlier_preview)
         assert acme.order(test)["status"] == "confirmed"
 
+    @pytest.mark.extended
     def test_reports_only_real_money(self, acme, stripe):
         refunded, disputed = acme.bought(), acme.bought()
         acme.bought(capture="manual")
@@ -179,6 +180,7 @@ class TestALiveMerchant:
 
 
 class TestRollups:
+    @pytest.mark.extended
     def test_of_money_follow_the_merchants_mode(self):
         merchant = a_merchant()
         for livemode in (True, False, None):

@@ -23,7 +23,7 @@ def totals_page(role: str, shop: Shop) -> str:
 
 @pytest.mark.parametrize("role", ["viewer", "support"])
 class TestTotals:
-    @pytest.mark.sample("viewer")
+    @pytest.mark.extended
     def test_separate_authorised_and_disputed_amounts(
         self, acme: Shop, stripe: SandboxControl, role: str
     ) -> None:

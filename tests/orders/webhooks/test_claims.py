@@ -114,6 +114,7 @@ class TestAnEndpoint:
 
             assert send_due() == 20
 
+    @pytest.mark.extended
     def test_with_many_rejected_events_does_not_delay_others(self) -> None:
         endpoint = an_endpoint()
         emit_events(endpoint.merchant, 2001)

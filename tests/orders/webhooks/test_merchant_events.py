@@ -38,6 +38,7 @@ def refund_states(shop):
     ],
 )
 class TestAnAcceptedOperation:
+    @pytest.mark.sample("refund-refund.updated")
     def test_reports_a_rate_limit_and_is_not_resent(self, acme, stripe, kind, topic):
         operation = accept(acme, kind, "key")
         stripe.fault("rate_limited", account=acme.account, method="POST")
@@ -49,6 +50,7 @@ class TestAnAcceptedOperation:
         assert event["error"]["code"] == "not_sent"
         assert len(stripe.requests(idempotency_key=operation["handler_key"])) == 1
 
+    @pytest.mark.sample("charge-operation.updated")
     def test_reports_its_cancellation_once(self, acme, kind, topic):
         operation = accept(acme, kind, "key")
         post_cancel(acme, operation)
@@ -84,6 +86,7 @@ class TestOperationEvents:
         assert events_of(acme, "operation.indeterminate") == []
 
 
+@pytest.mark.extended
 class TestOrderEvents:
     @pytest.mark.parametrize(("final_status", "refunded"), [("succeeded", 1000), ("failed", 0)])
     def test_follow_a_pending_refund(self, acme, stripe, final_status, refunded):
@@ -127,8 +130,8 @@ class TestOrderEvents:
         assert state(acme, order_id) == ("confirmed", "partially_refunded")
 
 
+@pytest.mark.extended
 class TestASecondPayment:
-    @pytest.mark.sample("event-succeeded")
     @pytest.mark.parametrize("name", ["succeeded", "failed", "lost"])
     @pytest.mark.parametrize("found_by", ["event", "reconciliation"])
     def test_sends_one_order_event(self, acme, stripe, name, found_by):

@@ -100,6 +100,7 @@ def verify_es256(received, jwks):
 
 
 class TestUcp:
+    @pytest.mark.extended
     @pytest.mark.parametrize("version", ["2026-08-25", "2026-04-08"])
     def test_sends_the_signed_order_and_repeats_it_after_a_failure(self, acme, platform, version):
         ucp = Ucp.of(acme, profile(version, webhook_url=platform.url))
@@ -190,6 +191,7 @@ class TestUcp:
 
 
 class TestAcp:
+    @pytest.mark.extended
     def test_sends_only_the_platforms_orders_and_visible_changes(self, acme, platform, stripe):
         endpoint = register(acme, platform.url, secret=f"\ufeff{SECRET}\r\n")
         order_id = buy(Acp(acme))
@@ -328,6 +330,7 @@ class TestAPlatformWithoutAccess:
         name, now = self.key(shop).name, timezone.now()
         action(merchant_id=shop.id, name=name, actor="staff:test", now=now, **arguments)
 
+    @pytest.mark.extended
     def test_gets_no_queued_or_later_webhook_until_it_has_a_key(self, acme, platform, client):
         order_id = buy(client)
         publish_events()
@@ -350,6 +353,7 @@ class TestAPlatformWithoutAccess:
 
         assert platform.received == []
 
+    @pytest.mark.extended
     def test_gets_them_while_it_can_sign_instead(self, acme, platform, client):
         order_id = buy(client)
         signs = {"authentication": "signature", "profile_url": "https://platform.example/profile"}

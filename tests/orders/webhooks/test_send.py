@@ -56,6 +56,7 @@ def only_delivery(endpoint: WebhookEndpoint) -> WebhookDelivery:
 
 
 class TestAnEndpoint:
+    @pytest.mark.extended
     def test_gets_every_event_as_it_is_stored_and_signed(self, acme: Shop) -> None:
         merchant = Merchant.objects.get(id=acme.id)
         with receiver() as shop:
@@ -181,6 +182,7 @@ class TestAnEndpointThatFails:
         statuses = WebhookDelivery.objects.filter(endpoint=endpoint).values_list("status")
         assert set(statuses) == {("delivered",)}
 
+    @pytest.mark.extended
     def test_is_backed_off_and_catches_up_after_recovering(self) -> None:
         with receiver(status=503) as shop:
             endpoint = an_endpoint(url=shop.url)
@@ -199,6 +201,7 @@ class TestAnEndpointThatFails:
         endpoint.refresh_from_db()
         assert endpoint.failing_since is None
 
+    @pytest.mark.extended
     def test_with_one_event_only_is_not_disabled(self, schedule) -> None:
         with receiver(status=500) as shop:
             endpoint = an_endpoint(url=shop.url)
@@ -231,6 +234,7 @@ class TestAnEndpointThatFails:
 
         assert set(endpoint.deliveries.values_list("status", flat=True)) == {"delivered"}
 
+    @pytest.mark.extended
     def test_with_one_event_only_does_not_get_it_after_every_success(self, schedule):
         with receiver(status=500) as shop:
             endpoint = an_endpoint(url=shop.url)
@@ -250,6 +254,7 @@ class TestAnEndpointThatFails:
         assert (rejected.status, rejected.attempts) == ("pending", 3)
         assert rejected.due_at - timezone.now() < timedelta(minutes=6)
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("status", [429, 503])
     def test_gets_nothing_until_its_retry_after(self, status):
         with receiver(status=status, headers={"Retry-After": "7200"}) as shop:
@@ -277,6 +282,7 @@ class TestAnEndpointThatFails:
 
 
 class TestDeadEndpoints:
+    @pytest.mark.extended
     def test_do_not_delay_other_endpoints(self) -> None:
         """One endpoint hangs with a large backlog, while fifty others receive their events."""
         with receiver(hangs=True) as dead, receiver() as live:

@@ -45,6 +45,7 @@ def statuses(events, name):
     return [event["data"]["status"] for event in events if event["type"] == f"sync.{name}.updated"]
 
 
+@pytest.mark.extended
 def test_delivers_every_change_and_lists_the_same_events(server, acme):
     endpoint, payee = subscribe(acme, server), new_payee(acme)
     connect(acme).fault("drop_after", kind="payout")
@@ -78,6 +79,7 @@ def test_delivers_only_the_subscribed_type_and_no_onboarding_link(server, acme):
     assert link not in str(events)
 
 
+@pytest.mark.extended
 def test_pages_offer_every_type_and_show_a_delivery(server, acme):
     endpoint, manager = subscribe(acme, server, "sync.card.updated"), member_of(acme, "manager")
     card = new_card(acme)

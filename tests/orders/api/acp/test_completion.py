@@ -63,6 +63,7 @@ class TestReplay:
 
 
 class TestCompletion:
+    @pytest.mark.extended
     def test_after_a_decline_takes_another_card_with_a_new_key(self, acp):
         session_id = acp.open()
         acp.complete(session_id, "pm_card_chargeDeclined", key="k")
@@ -145,6 +146,7 @@ class TestCompletion:
         assert state(acp.complete(acp.open(coupons=["FREE"]))) == ["completed"]
         assert charges(acme) == 0
 
+    @pytest.mark.extended
     def test_uses_the_headers_mandate_or_the_agents_only_one(self, acp, acme):
         ApiKey.objects.filter(merchant=acme.id, role="agent").update(requires_mandate=True)
         first, second = acp.open(), acp.open()

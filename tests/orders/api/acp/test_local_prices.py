@@ -37,6 +37,7 @@ def prices(options):
 
 
 class TestAcp:
+    @pytest.mark.extended
     def test_a_german_session_and_its_order(self, shop, stripe):
         client = acp.Acp(shop)
         session = client.create(**CART, locale="de-DE").json()
@@ -53,6 +54,7 @@ class TestAcp:
         assert amounts["subtotal"] + amounts["fulfillment"] + amounts["tax"] == amounts["total"]
         assert amounts["total"] == 1620 + 595
 
+    @pytest.mark.sample("fields0-de-DE-Gesamt")
     @pytest.mark.parametrize(
         ("fields", "header", "label"),
         [({}, "de-DE", "Gesamt"), ({"locale": "nl"}, "de", "Totaal"), ({}, "ja", "Total")],

@@ -82,6 +82,7 @@ def column(rows, name="payment_method"):
 
 
 class TestOffer:
+    @pytest.mark.extended
     @pytest.mark.parametrize(
         ("currency", "methods"),
         [
@@ -109,6 +110,7 @@ class TestOffer:
         assert tab.pay(tab.card())["error"] == ""
         assert len(shop.orders()) == 1
 
+    @pytest.mark.extended
     def test_a_slow_stripe_does_not_hold_up_the_page(self, shop, stripe):
         stripe.gate(
             shop.id, account=shop.account, path="/v1/payment_method_configurations", times=1
@@ -118,6 +120,7 @@ class TestOffer:
         finally:
             stripe.open_gate(shop.id)
 
+    @pytest.mark.extended
     def test_manual_capture_takes_only_cards(self, shop):
         checkout = shop.checkout(currency="eur", capture="manual")
         tab = Tab(shop, checkout)
@@ -134,12 +137,14 @@ class TestOffer:
         assert "cannot be saved" in result["error"]
         assert shop.provider().payments() == []
 
+    @pytest.mark.extended
     def test_a_card_still_grants_a_budget(self, shop):
         assistant = Assistant.of(shop)
 
         assert assistant.grant().token.startswith("pm_")
         assert assistant.pay_saved(assistant.cart())["status"] == "completed"
 
+    @pytest.mark.extended
     def test_a_token_pays_only_its_own_checkout_and_only_on_the_page(self, shop):
         token = new_tab(shop).card("ideal")
 
@@ -214,9 +219,11 @@ class TestAtTheBank:
         assert bank_rejection(error, facts).result == "declined"
         assert charge_rejection(error, facts).misconfigured  # as before, for an agent's token
 
+    @pytest.mark.extended
     def test_a_page_from_before_the_upgrade_is_told_to_reload(self, shop):
         assert "Reload the page" in new_tab(shop).pay("pm_card_visa")["error"]
 
+    @pytest.mark.extended
     def test_money_on_a_cancelled_payment_is_reported(self, shop, stripe):
         tab, payment = start(shop)
         shop.let_time_pass(2 * 3600)
@@ -264,6 +271,7 @@ class TestAtTheBank:
 
 
 class TestMandates:
+    @pytest.mark.extended
     @pytest.mark.parametrize("limit", [100, 10_000])
     def test_the_banks_approval_waives_a_mandate(self, shop, stripe, limit):
         mandate = new_mandate(shop, currency="eur", max_total=limit, enforce=True)
@@ -273,6 +281,7 @@ class TestMandates:
         assert (order.amount_captured, order.mandate_id) == (3000, None)
         assert spent_and_held(shop, mandate) == (0, 0)
 
+    @pytest.mark.extended
     def test_a_revoked_mandate_does_not_cancel_an_open_payment(self, shop):
         mandate = new_mandate(shop, currency="eur", max_total=10_000, enforce=True)
         _, payment = start(shop)
@@ -289,6 +298,7 @@ class TestMandates:
 
         assert "/pay/" in tab.pay(tab.card("ideal"))["url"]
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("limit", [100, 10_000])
     def test_the_client_secret_cannot_swap_in_an_unchallenged_card(self, shop, stripe, limit):
         new_mandate(shop, currency="eur", max_total=limit, enforce=True)
@@ -299,6 +309,7 @@ class TestMandates:
         assert check(shop).error_code == "challenge_missing"
         assert (shop.orders(), charges(shop)) == ([], [])
 
+    @pytest.mark.extended
     def test_the_client_secret_cannot_swap_the_card_of_a_budget(self, shop, stripe):
         assistant = Assistant.of(shop)
         tab = assistant.tab(assistant.cart())
@@ -319,6 +330,7 @@ def swap_card(shop, stripe, payment, card):
 
 
 class TestAfterwards:
+    @pytest.mark.sample("p24")
     @each_method
     def test_pages_and_exports_name_the_method(self, shop, stripe, method):
         tab, order = paid(shop, stripe, method)
@@ -335,6 +347,7 @@ class TestAfterwards:
         rows = movement_rows(movements, csv_format=PLAIN, complete_until=None)
         assert set(column(rows)) == {name}
 
+    @pytest.mark.extended
     def test_a_dispute_and_an_erasure_keep_the_method(self, shop, stripe):
         _, order = paid(shop, stripe)
         page = partial(member_of(shop, "manager").see, f"/orders/{order.id}")
@@ -349,6 +362,7 @@ class TestAfterwards:
         assert EMAIL not in str(list(Operation.objects.filter(order=order).values()))
         assert column(order_rows(Order.objects.filter(id=order.id))) == ["iDEAL"]
 
+    @pytest.mark.extended
     def test_a_ucp_platform_sees_the_payment_and_cannot_add_its_own(self, shop, stripe):
         platform = Ucp.of(shop)
         created = platform.create().json()
@@ -378,6 +392,7 @@ class TestAfterwards:
 
         assert (found.repaired, "EPS" in found.detail) == (True, True)
 
+    @pytest.mark.extended
     @each_method
     def test_a_refund_is_pending_until_the_bank_confirms(self, shop, stripe, method):
         _, order = paid(shop, stripe, method)
@@ -390,6 +405,7 @@ class TestAfterwards:
         refund = Operation.objects.get(order=order, type="refund")
         assert bool(refund.trace_reference) == (method in ("p24", "blik"))
 
+    @pytest.mark.extended
     def test_a_failed_refund_can_be_sent_again(self, shop, stripe):
         _, order = paid(shop, stripe)
         shop.order_action(order.id, "refund")

@@ -65,6 +65,7 @@ class TestLink:
 
 
 class TestPage:
+    @pytest.mark.extended
     def test_follows_a_purchase_for_its_own_buyer_only(self, acme, ada):
         Merchant.objects.filter(id=acme.id).update(name="<b>Acme", support_email="help@acme.test")
         AgentSettings.objects.create(merchant_id=acme.id, links={"terms": "https://acme.test/t"})
@@ -88,6 +89,7 @@ class TestPage:
             assert (text in page, text in others) == (True, False)
         assert "Checkout completed" in others
 
+    @pytest.mark.extended
     def test_offers_authentication_to_the_payer_only(self, ada):
         checkout = ada.open()
         ada.complete(checkout, CHALLENGED)
@@ -106,6 +108,7 @@ class TestPage:
         assert (CONFIRMING in response.text, response["Refresh"]) == (True, "10")
         assert "Do not pay again." in response.text
 
+    @pytest.mark.extended
     def test_shows_that_a_declined_checkout_has_ended(self, acme, ada):
         session = ada.create().json()
         ada.complete(session["id"], "pm_card_chargeDeclined")

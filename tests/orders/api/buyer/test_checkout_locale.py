@@ -26,6 +26,7 @@ def stored(checkout_id):
     return CheckoutSession.objects.values_list("locale", "version").get(id=checkout_id)
 
 
+@pytest.mark.extended
 def test_rest_and_acp_keep_a_language_and_accept_any_other_text(shop):
     for tag, locale in (("de_at", "de-AT"), ("ja-JP", "ja"), ("?" * 99, ""), ("", "")):
         key, acp = new_key(), Acp(shop).create(locale=tag).json()
@@ -45,7 +46,7 @@ def test_changing_the_locale_keeps_the_version(shop):
         assert stored(cart) == (locale, 1)
 
 
-@pytest.mark.sample("de-fr-de-abgelehnt")
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("checkout", "browser", "locale", "declined"),
     [
@@ -78,6 +79,7 @@ def test_the_address_form_follows_the_language():
         assert text in form
 
 
+@pytest.mark.extended
 def test_an_untranslated_locale_leaves_the_accounts_language_to_its_emails(acme):
     assistant = Assistant.of(stocked(acme))
     assistant.grant()

@@ -49,6 +49,7 @@ def test_the_order_and_receipt_are_shown_only_to_the_buyer(acme, link):
         assert ADDRESS["line1"] in browser_of(a_buyer(acme)).get(path).text
 
 
+@pytest.mark.extended
 def test_only_the_buyer_files_a_request(acme, link):
     requests = OrderRequest.objects.filter(order__merchant=acme.id)
 

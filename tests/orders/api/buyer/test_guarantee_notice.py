@@ -29,6 +29,7 @@ def shop(acme):
     return acme
 
 
+@pytest.mark.sample("address0-skus0-True")
 @pytest.mark.parametrize(
     ("address", "skus", "is_shown"),
     [(BERLIN, ["MUG", "EBOOK"], True), (BERLIN, ["EBOOK"], False), (ADDRESS, ["MUG"], False)],

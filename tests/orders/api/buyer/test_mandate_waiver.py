@@ -50,6 +50,7 @@ def check(shop):
     return Operation.objects.get(id=charge.id).status
 
 
+@pytest.mark.sample("frictionless")
 @pytest.mark.parametrize(
     "behaviour", [pytest.param("frictionless", marks=pytest.mark.fast), "attempted"]
 )
@@ -71,6 +72,7 @@ def test_a_completed_challenge_pays_above_the_mandate(shop):
     assert (order.status, order.amount_captured, order.mandate_id) == ("confirmed", 3000, None)
 
 
+@pytest.mark.extended
 def test_paying_again_above_the_mandate_still_needs_a_challenge(shop):
     tab = new_tab(shop)
 
@@ -92,6 +94,7 @@ def test_within_the_mandate_the_first_attempt_pays(acme, behaviour, spent):
     assert spent_and_held(acme, mandate) == (spent, 0)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("limit", "expected"), [(5000, PAID), (100, ([], 0))])
 def test_a_card_without_3ds_pays_only_within_the_mandate(acme, limit, expected):
     mandate = new_mandate(stocked(acme), max_total=limit, enforce=True)
@@ -112,6 +115,7 @@ def test_a_challenge_does_not_waive_the_mandate_for_an_agents_own_token(acme):
     assert (check(acme), spent_and_held(acme, mandate)) == ("succeeded", (3500, 0))
 
 
+@pytest.mark.extended
 def test_above_the_approval_threshold_the_buyer_needs_a_challenge_or_an_approval(acme):
     new_mandate(stocked(acme), max_total=5000, approval_above=100, enforce=True)
     tab = new_tab(acme)
@@ -127,6 +131,7 @@ def test_an_unconnected_buyer_account_does_not_waive_the_mandate(shop):
     assert payment_state(shop) == RELEASED
 
 
+@pytest.mark.sample("False-frictionless-expected2")
 @pytest.mark.parametrize(
     ("signed_in", "card", "expected"),
     [(True, "frictionless", PAID), (True, "no_3ds", PAID), (False, "frictionless", RELEASED)],
@@ -140,6 +145,7 @@ def test_the_assistants_own_buyer_needs_no_challenge(acme, signed_in, card, expe
     assert payment_state(acme) == expected
 
 
+@pytest.mark.sample("frictionless-expected1")
 @pytest.mark.parametrize(
     ("behaviour", "expected"), [("challenge", ([("authorized", 0)], 1)), ("frictionless", RELEASED)]
 )
@@ -150,6 +156,7 @@ def test_manual_capture_stays_with_the_merchant(shop, behaviour, expected):
     assert payment_state(shop) == expected
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("behaviour", "expected"), [("challenge", PAID), ("frictionless", RELEASED)]
 )
@@ -161,6 +168,7 @@ def test_a_webhook_decides_if_the_buyer_does_not_return(shop, behaviour, expecte
     assert payment_state(shop) == expected
 
 
+@pytest.mark.sample("attempted-/v1/payment_intents/*/cancel-drop_before")
 @pytest.mark.parametrize(
     ("behaviour", "path", "fault"),
     [

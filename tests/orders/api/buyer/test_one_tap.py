@@ -128,6 +128,7 @@ def test_follows_the_budget_until_the_charge_is_accepted(assistant, monkeypatch)
     assert charges(assistant.shop) == [1500]
 
 
+@pytest.mark.extended
 def test_keeps_the_method_while_the_outcome_is_unknown(assistant):
     consent, shop = assistant.grant("20"), assistant.shop
     shop.provider().fault("drop_after", kind="charge")
@@ -143,6 +144,7 @@ def test_keeps_the_method_while_the_outcome_is_unknown(assistant):
     assert len(shop.orders()) == 2
 
 
+@pytest.mark.extended
 def test_asks_for_a_challenge_under_an_enforced_mandate(assistant):
     assistant.grant("20")
     shop, stripe = assistant.shop, assistant.shop.provider()
@@ -169,6 +171,7 @@ def test_another_method_pays_after_a_decline(stripe):
     assert charges(assistant.shop) == [1500, 3000]
 
 
+@pytest.mark.extended
 def test_a_saved_paypal_account_gets_paypals_button_and_pays_from_the_budget(stripe):
     shop = stocked(open_shop("acme", handlers=("paypal", "stripe")))
     assistant = Assistant.of(shop)
@@ -239,6 +242,7 @@ def test_a_refund_credits_no_budget_and_an_erasure_ends_the_offer(assistant):
     assert not purchase_evidence(order, now=timezone.now())["consent"]["approval"]["ip_address"]
 
 
+@pytest.mark.extended
 def test_a_consent_stores_the_words_that_were_shown(assistant):
     cart = assistant.cart()
     CheckoutSession.objects.filter(id=cart).update(locale="de")

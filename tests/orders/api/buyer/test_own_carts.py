@@ -47,6 +47,7 @@ def statuses(shop):
 
 
 class TestTheNotice:
+    @pytest.mark.extended
     @pytest.mark.parametrize("browser", ["signed_out", "owner", "other_account"])
     def test_names_the_assistant_and_its_account(self, acme, assistant, browser):
         buyer = {"owner": assistant.connection.buyer, "other_account": a_buyer(acme, BOB)}
@@ -59,12 +60,14 @@ class TestTheNotice:
         assert "not saved to that account" not in tab.text
         assert (EMAIL in tab.text) == (browser == "owner")
 
+    @pytest.mark.extended
     def test_is_not_shown_to_the_owner_or_a_guest(self, acme, guest, assistant):
         guests_cart = guest.call("create_checkout", **CART)
 
         for tab in (assistant.tab(assistant.cart()), signed_in_tab(assistant, guests_cart)):
             assert (WHO_SEES in tab.text, OFFER in tab.text) == (False, False)
 
+    @pytest.mark.extended
     def test_covers_a_guest_assistants_cart_under_another_email(self, guest, assistant):
         tab = signed_in_tab(assistant, guest.call("create_checkout", **CART, buyer={"email": BOB}))
         assert WHO_SEES in tab.text
@@ -73,6 +76,7 @@ class TestTheNotice:
 
         assert (tab.asks_for_address, WHO_SEES in tab.text) == (True, False)
 
+    @pytest.mark.extended
     def test_has_no_offer_at_a_shop_without_guests(self, acme, assistant):
         tab = assistant.tab(assistant.cart(), signed_in=False)
         page, offer = tab.url, offer_of(tab)
@@ -94,6 +98,7 @@ class TestTheNotice:
 
 
 class TestTheOwnCart:
+    @pytest.mark.sample("True")
     @pytest.mark.parametrize("signed_in", [pytest.param(True, marks=pytest.mark.fast), False])
     def test_is_hidden_from_the_first_person(self, acme, assistant, signed_in):
         assistant.grant()
@@ -115,6 +120,7 @@ class TestTheOwnCart:
         assert not re.search("Bob|bob@|Hill", str(assistant.call("get_checkout", checkout_id=cart)))
         assert own.id not in assistant.tab(cart).go(f"/account/{acme.id}")
 
+    @pytest.mark.extended
     def test_ends_the_first_cart(self, acme, assistant):
         assistant.grant()
         cart = assistant.cart()
@@ -144,6 +150,7 @@ class TestTheOwnCart:
         assert "Checkout cancelled" in tab.go(*first)
         assert statuses(acme) == ["canceled", "open"]
 
+    @pytest.mark.sample("challenge")
     @pytest.mark.parametrize("card", ["succeed", "challenge"])
     def test_is_refused_once_a_payment_has_begun(self, acme, assistant, card):
         cart = assistant.cart()
@@ -154,6 +161,7 @@ class TestTheOwnCart:
 
         assert (tab.url, len(statuses(acme))) == (tab.link, 1)
 
+    @pytest.mark.extended
     def test_counts_as_a_guests_request(self, acme, assistant, settings):
         tabs = [assistant.tab(assistant.cart(), signed_in=False) for _ in range(2)]
         settings.SARVEX_GUEST_RATE_LIMIT = 1
@@ -191,6 +199,7 @@ class TestBuyingMovedItemsAgain:
         assert "Moved to another cart" not in tab.text
         assert not (pays and tab.pay(tab.card(), email=BOB)["error"])
 
+    @pytest.mark.sample("False")
     @pytest.mark.parametrize("pays", [True, False])
     def test_needs_a_confirmation_that_reveals_no_payment(self, acme, assistant, pays):
         assistant.grant()
@@ -206,6 +215,7 @@ class TestBuyingMovedItemsAgain:
         assert len(acme.orders()) == 1 + pays
         assert assistant.pay_again(cart)["status"] == "completed"
 
+    @pytest.mark.extended
     def test_ends_the_confirmation_of_an_earlier_order(self, assistant):
         assistant.grant()
         assistant.pay_saved(first := assistant.cart())
@@ -217,6 +227,7 @@ class TestBuyingMovedItemsAgain:
         assert ("already ordered" in str(result), "were moved" in str(result)) == (True, True)
         assert "See the earlier purchase" in assistant.tab(assistant.cart()).text
 
+    @pytest.mark.extended
     def test_is_refused_at_an_address_that_was_typed_on_the_page(self, assistant):
         assistant.grant()
         tab = assistant.tab(assistant.cart(), signed_in=False)
@@ -229,6 +240,7 @@ class TestBuyingMovedItemsAgain:
 
         assert "were moved" in cart["next_step"]
 
+    @pytest.mark.extended
     def test_is_refused_for_an_api_key_and_that_buyer_only(self, acme, assistant):
         buyer = {"email": EMAIL}
 
@@ -253,6 +265,7 @@ class TestBuyingMovedItemsAgain:
 
         assert result.json().get("code") == "repeated_purchase"
 
+    @pytest.mark.extended
     def test_is_free_after_a_day(self, acme, assistant):
         assistant.grant()
         self.move(assistant.tab(assistant.cart(), signed_in=False), pays=False)
@@ -265,6 +278,7 @@ class TestBuyingMovedItemsAgain:
         assert find_repeat(cart, AGENT, actor=assistant.connection.actor, now=timezone.now())
 
 
+@pytest.mark.sample("buyer2-False")
 @pytest.mark.parametrize("types_email", [True, False])
 @pytest.mark.parametrize("buyer", [{"email": EMAIL}, {"name": "Ada Buyer"}, {}])
 def test_an_api_keys_cart_moves_only_with_its_own_email(acme, assistant, buyer, types_email):

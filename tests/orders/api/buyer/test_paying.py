@@ -54,7 +54,7 @@ def add_delivery(shop):
     return create(name="Standard", amount=500), create(name="Express", amount=1200)
 
 
-@pytest.mark.sample("rest")
+@pytest.mark.extended
 @pytest.mark.parametrize("protocol", ENTRY_POINTS)
 def test_the_agent_sees_the_order_that_the_buyer_paid_after_a_decline(shop, protocol):
     agent = ENTRY_POINTS[protocol](shop)
@@ -89,6 +89,7 @@ def test_the_buyer_corrects_the_email_of_a_cart_without_delivery(shop):
     assert shop.orders()[0]["buyer"] == {"email": EMAIL}
 
 
+@pytest.mark.extended
 def test_a_free_checkout_needs_no_card(shop):
     DiscountCode.objects.create(merchant_id=shop.id, code="FREE", percent_off=100)
     tab = Tab(shop, open_cart(shop, discount_codes=["FREE"]))
@@ -116,6 +117,7 @@ class TestDelivery:
         assert b'value="&lt;b&gt;Ada"' in tab.response.content
         assert not tab.can_pay
 
+    @pytest.mark.extended
     def test_the_agent_cannot_pay_a_total_that_only_the_buyer_saw(self, shop):
         _, express = add_delivery(shop)
         cart = open_cart(shop)
@@ -126,6 +128,7 @@ class TestDelivery:
 
         assert shop.complete(cart, new_key()).json()["code"] == "amount_changed"
 
+    @pytest.mark.sample("agent")
     @pytest.mark.fast("agent")
     @pytest.mark.parametrize("role", ["agent", "merchant"])
     def test_caller_must_read_a_changed_address_before_paying(self, shop, role):
@@ -137,6 +140,7 @@ class TestDelivery:
         shop.get(f"/checkout/{cart}", role=role)
         assert complete().status == 200
 
+    @pytest.mark.extended
     def test_the_platform_keeps_its_data_and_sees_the_new_address(self, shop):
         agent = Acp(shop)
         cart = agent.open(metadata={"chat": "7"})
@@ -176,6 +180,7 @@ class TestDelivery:
 
 
 class TestDisplayedTotal:
+    @pytest.mark.extended
     def test_another_item_at_the_same_price_is_shown_first(self, shop, cart):
         add_product(shop, "CUP")
         tab = Tab(shop, cart)
@@ -236,6 +241,7 @@ class TestApprovalAtPayPal:
         [payment] = shop.provider().payments()
         assert payment.reference != agents_token
 
+    @pytest.mark.extended
     def test_the_approval_lapses_if_the_agent_paid_meanwhile(self, shop, cart):
         tab = Tab(shop, cart)
         url = self.approve(tab)
@@ -254,6 +260,7 @@ class TestApprovalAtPayPal:
 
 
 class TestMandates:
+    @pytest.mark.extended
     def test_the_buyers_own_card_does_not_use_the_agents_mandate(self, shop, cart):
         mandate = new_mandate(shop, max_total=100, enforce=True)
         tab = Tab(shop, cart)
@@ -263,6 +270,7 @@ class TestMandates:
         assert len(shop.provider().payments()) == 1
         assert spent_and_held(shop, mandate) == (0, 0)
 
+    @pytest.mark.extended
     def test_the_agents_own_tokens_do_not_pay(self, shop, cart):
         new_mandate(shop, max_total=100, enforce=True)
         from_another_visit = Tab(shop, open_cart(shop)).card()
@@ -272,6 +280,7 @@ class TestMandates:
             assert tab.pay(token)["error"]
         assert shop.operations() == []
 
+    @pytest.mark.extended
     def test_the_mandate_applies_where_the_provider_cannot_tell_who_entered_the_card(self, stripe):
         shop = stocked(open_shop("acme", handlers=("adyen",)))
         mandate = new_mandate(shop, max_total=2000, enforce=True)
@@ -306,12 +315,14 @@ class TestCardTesting:
 
         assert [Tab(shop, cart).response.status for _ in range(2)] == [200, 429]
 
+    @pytest.mark.extended
     def test_a_card_number_is_not_stored(self, shop, cart):
         assert Tab(shop, cart).pay("4242424242424242")["error"]
         assert shop.operations() == []
 
 
 class TestWhoCanPay:
+    @pytest.mark.extended
     @pytest.mark.parametrize(
         "end",
         [

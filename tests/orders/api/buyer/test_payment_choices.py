@@ -37,6 +37,7 @@ def labels(tab):
     return re.findall(r'href="\?method=\w+"[^>]*>(.*?)<', tab.text)
 
 
+@pytest.mark.extended
 def test_the_preferred_provider_comes_first_if_it_can_take_the_purchase(shop):
     tab = Tab(shop, shop.checkout())
     for preferred, expected in (("", "stripe"), ("removed", "stripe"), ("adyen", "adyen")):

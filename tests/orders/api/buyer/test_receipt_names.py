@@ -24,6 +24,7 @@ def names_of(cart):
     return checkout.buyer["name"], checkout.shipping_address["name"]
 
 
+@pytest.mark.sample("True-Daniela Roth")
 @pytest.mark.parametrize("new", ["Daniela Roth", "Daniel Wrote", "Ida Lang"])
 @pytest.mark.parametrize("is_gift", [False, True])
 def test_the_buyer_says_whose_name_it_is(acme, new, is_gift):
@@ -40,6 +41,7 @@ def test_the_buyer_says_whose_name_it_is(acme, new, is_gift):
     assert (QUESTION in tab.text, names_of(cart)) == (False, (old if is_gift else new, new))
 
 
+@pytest.mark.extended
 def test_never_follows_a_saved_address(acme):
     cart, tab = tab_of(acme, "Daniel Roth")
 

@@ -21,6 +21,7 @@ pytestmark = pytest.mark.slow
 BOB = "bob@example.com"
 
 
+@pytest.mark.sample("stripe-cart")
 @pytest.mark.fast("stripe-cart")
 @pytest.mark.parametrize("named_in", ["cart", "payment"])
 @pytest.mark.parametrize("handler", ["stripe", "paypal"])
@@ -43,6 +44,7 @@ def test_another_email_keeps_its_card_order_and_address(stripe, handler, named_i
     assert read_book(assistant.connection.buyer_id).entries == {}
 
 
+@pytest.mark.extended
 def test_the_page_asks_who_is_paying(acme, guest):
     assistant = Assistant.of(acme)
     tab = signed_in_tab(assistant, guest.call("create_checkout", **CART, buyer={"email": BOB}))
@@ -54,6 +56,7 @@ def test_the_page_asks_who_is_paying(acme, guest):
     assert assistant.pay_saved(assistant.new_cart())["status"] == "completed"
 
 
+@pytest.mark.extended
 def test_another_email_on_the_assistants_own_link_saves_no_card_or_address(acme, guest):
     assistant = Assistant.of(acme)
     tab = assistant.tab(assistant.cart(buyer={"email": BOB}))
@@ -66,6 +69,7 @@ def test_another_email_on_the_assistants_own_link_saves_no_card_or_address(acme,
     assert read_book(assistant.connection.buyer_id).entries == {}
 
 
+@pytest.mark.extended
 def test_an_assistant_that_connected_later_does_not_get_the_order(acme, guest):
     cart, assistant = guest.call("create_checkout", **CART), Assistant.of(acme)
     tab = signed_in_tab(assistant, cart)
@@ -98,6 +102,7 @@ def test_a_tap_under_another_email_approves_no_address(acme, guest):
     assert "checkbox" not in tab.text
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("owner", "email", "locale"),
     [

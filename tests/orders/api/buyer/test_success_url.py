@@ -43,6 +43,7 @@ def test_follows_the_payment_and_leaves_the_order_page_reachable(shop):
     assert "Receipt" in tab.go(f"{tab.link}/receipt")
 
 
+@pytest.mark.extended
 def test_follows_the_authorisation_of_a_cart_that_an_agent_changed(shop):
     cart = open_cart(shop, role="merchant", success_url=THANKS, capture="manual")
     change_cart(shop, cart, shipping_address=ADDRESS)
@@ -62,6 +63,7 @@ def test_a_page_that_waits_continues_once_the_payment_is_known(shop):
     assert destination(tab, tab.url) == thanks(checkout)
 
 
+@pytest.mark.sample("another actor's")
 @pytest.mark.parametrize("state", ["open", "canceled", "voided", "refunded", "another actor's"])
 def test_is_not_reached_without_a_payment_of_ones_own(shop, state):
     checkout = shop.checkout(success_url=THANKS, capture="manual")
@@ -101,6 +103,7 @@ def test_must_be_an_absolute_web_url(shop):
         assert list(response.json()["errors"]) == ["success_url"]
 
 
+@pytest.mark.extended
 def test_an_erasure_shortens_one_that_names_the_buyer(shop):
     body = BASKET | {"buyer": {"email": EMAIL}, "success_url": f"https://shop.example/to?{EMAIL}"}
     checkout = shop.call("POST", "/checkout", body, role="merchant", key=new_key()).json()["id"]

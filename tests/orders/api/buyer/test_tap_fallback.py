@@ -52,6 +52,7 @@ def break_taps(shop):
         reject_next_charge(shop, 400, {"error": error})
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("handler", ["adyen", "braintree", "stripe"])
 def test_the_buyer_pays_in_the_form_and_others_start_there(stripe, handler):
     ada = with_budget(handler)
@@ -77,6 +78,7 @@ def test_the_buyer_pays_in_the_form_and_others_start_there(stripe, handler):
     assert Operation.objects.filter(merchant=shop.id, status="failed").count() == failures
 
 
+@pytest.mark.extended
 def test_the_budget_still_pays_and_the_merchant_brings_the_tap_back(stripe):
     ada = with_budget("adyen")
     shop = ada.shop
@@ -93,6 +95,7 @@ def test_the_budget_still_pays_and_the_merchant_brings_the_tap_back(stripe):
     assert charges(shop) == [1500, 1500, 3000]
 
 
+@pytest.mark.extended
 def test_the_tap_is_tried_again_later_and_other_shops_keep_it(stripe, monkeypatch):
     ada = with_budget("adyen")
     rivals_buyer = another_buyer(stocked(open_shop("rival", handlers=("adyen",))))
@@ -115,6 +118,7 @@ def test_a_card_type_that_the_account_rejects_stops_only_its_owner(stripe):
     assert (offers_tap(ada), offers_tap(bo)) == (False, True)
 
 
+@pytest.mark.extended
 def test_a_rejection_that_a_look_up_finds_counts_too(stripe):
     ada = with_budget("braintree")
     break_taps(ada.shop)
@@ -154,6 +158,7 @@ class TestAnAgent:
 
         assert shop.complete(shop.checkout(), new_key(), shop.token()).status == 402
 
+    @pytest.mark.sample("braintree-payment_method_unusable")
     @pytest.mark.parametrize(
         ("handler", "code"),
         [("adyen", "payment_handler_misconfigured"), ("braintree", "payment_method_unusable")],

@@ -16,6 +16,7 @@ pytestmark = pytest.mark.slow
 OFFERED = '"wallets": "auto"'
 
 
+@pytest.mark.extended
 def test_a_link_payment_survives_a_lost_response_and_is_captured_and_refunded(acme):
     tab = Tab(stocked(acme), acme.checkout(capture="manual"))
     assert OFFERED in tab.text
@@ -44,6 +45,7 @@ def test_links_made_up_digits_are_not_shown():
     assert saved_method_name(payment_method_of(details)) == "Link"
 
 
+@pytest.mark.extended
 def test_a_wallet_counts_against_the_mandate_and_stops_at_its_limit(acme):
     mandate = new_mandate(stocked(acme), max_total=5000, enforce=True)
     first, second = (Tab(acme, open_cart(acme, shipping_address=ADDRESS)) for _ in range(2))
@@ -58,6 +60,7 @@ def test_a_wallet_counts_against_the_mandate_and_stops_at_its_limit(acme):
     assert len(acme.provider().payments()) == 1
 
 
+@pytest.mark.extended
 def test_only_the_signed_in_buyer_pays_with_a_wallet_outside_a_mandate_and_saves_it(acme):
     assistant = Assistant.of(stocked(acme))
     Merchant.objects.filter(id=acme.id).update(enforced_agents=[assistant.connection.agent])
@@ -88,6 +91,7 @@ class TestAMethodWithoutTheVisitsId:
 
         assert assistant.pay_saved(assistant.cart())["order_id"]
 
+    @pytest.mark.extended
     def test_under_a_mandate_must_be_a_wallet_that_fits_it(self, acme):
         mandate = new_mandate(stocked(acme), max_total=5000, enforce=True)
         within, over = (Tab(acme, open_cart(acme, shipping_address=ADDRESS)) for _ in range(2))

@@ -80,6 +80,7 @@ def test_reorders_without_the_buyer(assistant, model):
     assert (budget["left"], "as `mandate`" in listed["next_step"]) == (6500, False)
 
 
+@pytest.mark.extended
 def test_offers_the_buyer_link_when_the_budget_cannot_pay(assistant, model):
     assistant.grant("35.00")
     cases = [
@@ -130,6 +131,7 @@ def test_offers_the_buyer_link_after_a_decline_or_challenge(assistant, model, be
     assert consent.customer not in text
 
 
+@pytest.mark.extended
 def test_a_repeat_purchase_must_reference_the_latest_purchase(assistant, model):
     assistant.grant()
     first = cart(model, 1)
@@ -149,6 +151,7 @@ def test_a_repeat_purchase_must_reference_the_latest_purchase(assistant, model):
     assert len(model.shop.orders()) == 3
 
 
+@pytest.mark.extended
 def test_a_repeat_purchase_is_rejected_while_the_outcome_is_unknown(assistant, model, stripe):
     assistant.grant()
     stripe.fault("drop_after", account=model.shop.account, method="POST")
@@ -158,6 +161,7 @@ def test_a_repeat_purchase_is_rejected_while_the_outcome_is_unknown(assistant, m
     assert code_of(pay(model, cart(model))) == "repeated_purchase"
 
 
+@pytest.mark.extended
 def test_a_late_settlement_does_not_renew_a_used_repeat_of(assistant, model, stripe):
     assistant.grant()
     first = cart(model)
@@ -169,6 +173,7 @@ def test_a_late_settlement_does_not_renew_a_used_repeat_of(assistant, model, str
     assert code_of(pay(model, cart(model), repeat_of=first["id"])) == "repeated_purchase"
 
 
+@pytest.mark.extended
 def test_recovers_from_an_invented_email_and_token(assistant, model):
     assistant.grant()
     checkout = cart(model, buyer={"email": "user@example.com"})
@@ -188,6 +193,7 @@ def test_a_null_from_an_assistant_removes_nothing(assistant):
     assert assistant.call("update_checkout", **update)["shipping_address"] == ADDRESS
 
 
+@pytest.mark.extended
 def test_nothing_mentions_a_hidden_complete_checkout(assistant, model, stripe):
     assistant.grant()
     keyed = Model(model.shop)

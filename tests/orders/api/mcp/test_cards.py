@@ -83,6 +83,7 @@ def test_chatgpt_gets_the_shops_origin_and_that_of_its_links(acme, guest, settin
     }
 
 
+@pytest.mark.extended
 def test_the_cards_links_are_declared_and_accept_chatgpts_parameter(acme, guest, settings):
     settings.SARVEX_URL = "http://testserver"
     MerchantHost.objects.create(merchant_id=acme.id, host=f"{acme.id}.example")
@@ -187,6 +188,7 @@ def test_the_locale_argument_precedes_the_chats_hint(guest):
     assert [locale("de-AT"), locale("de", locale="fr"), locale([])] == ["de-AT", "fr", None]
 
 
+@pytest.mark.extended
 def test_carts_and_orders_have_the_prices_as_paid(acme, guest):
     model = Model(acme)
     cart = model.call("create_checkout", line_items=SHIRT, **DELIVERY)

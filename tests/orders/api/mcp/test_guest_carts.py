@@ -35,6 +35,7 @@ def signed_in_tab(assistant, cart):
     return tab
 
 
+@pytest.mark.sample("False")
 @pytest.mark.parametrize("reads_cart", [True, pytest.param(False, marks=pytest.mark.fast)])
 def test_the_old_link_offers_a_budget(acme, guest, reads_cart):
     cart = guest.call("create_checkout", **CART)
@@ -57,6 +58,7 @@ def test_the_old_link_offers_a_budget(acme, guest, reads_cart):
     assert ADDRESS["line1"] not in tab_of(acme, cart).text
 
 
+@pytest.mark.extended
 def test_a_budget_pays_for_it_and_the_open_page_does_not_pay_again(acme, guest):
     cart, assistant = guest.call("create_checkout", **CART), Assistant.of(acme)
     tab = tab_of(acme, cart)
@@ -84,6 +86,7 @@ def test_its_secret_gives_nobody_else_the_budget(acme, guest):
     assert code_of(stranger.call("get_mandate", checkout_id=cart["id"])) == "forbidden"
 
 
+@pytest.mark.extended
 def test_an_earlier_assistant_does_not_see_it_but_the_account_does(acme, guest):
     assistant = Assistant.of(acme)
     tab = signed_in_tab(assistant, guest.call("create_checkout", **CART))
@@ -125,6 +128,7 @@ def test_joining_keeps_an_approval_at_paypal(stripe):
     assert len(shop.orders()) == 1
 
 
+@pytest.mark.extended
 def test_erasing_the_account_covers_its_guest_carts(acme, guest):
     unpaid, assistant = guest.call("create_checkout", **CART), Assistant.of(acme)
     assistant.call("get_checkout", checkout_id=unpaid["id"])

@@ -36,6 +36,7 @@ def searches(chat, count):
     return [chat.call("find_products").get("error", {}).get("code") for _ in range(count)]
 
 
+@pytest.mark.extended
 def test_calls_are_limited_per_address_connection_and_merchant(acme, limit):
     limit("GUEST_RATE_LIMIT", 2)
     first, second, third = guests(acme, 3)
@@ -48,6 +49,7 @@ def test_calls_are_limited_per_address_connection_and_merchant(acme, limit):
     assert searches(Mcp(acme), 3) == [None] * 3
 
 
+@pytest.mark.extended
 def test_requests_to_a_store_are_limited_but_retries_are_not(acme, woo, limit):
     woo.add_product("MUG", "15.00")
     options, now = woo.credentials(), timezone.now()
@@ -110,6 +112,7 @@ def test_a_new_cart_does_not_reset_the_limit_on_declines(acme, limit):
     assert "too many attempts" in second.pay(second.card())["error"]
 
 
+@pytest.mark.extended
 def test_a_connection_gets_as_few_declines_as_an_address(acme, limit):
     stocked(acme)
     limit("CHECKOUT_DECLINE_LIMIT", 1)
@@ -149,6 +152,7 @@ def test_a_few_guests_calls_leave_a_bounded_reserve_for_the_others(acme, limit):
     assert [searches(chat, 1)[0] for chat in guests(acme, 4)] == [None] * 3 + ["rate_limited"]
 
 
+@pytest.mark.extended
 def test_a_few_guests_declines_leave_a_bounded_reserve_for_the_others(acme, limit):
     def is_refused(number, behaviour):
         tab = tab_of(acme, Chat(acme).call("create_checkout", **CART))

@@ -68,6 +68,7 @@ class TestAGuest:
         assert code_of(guest.call("get_order", order_id=plain(order_id))) == "not_found"
         assert guest.call("cancel_checkout", checkout_id=guest.create())["status"] == "canceled"
 
+    @pytest.mark.extended
     def test_shares_nothing_with_another_chat(self, acme, guest):
         first = guest.call("create_checkout", **CART, idempotency_key="1")
         pay(acme, first)
@@ -136,6 +137,7 @@ class TestSigningIn:
         assert [scheme["type"] for scheme in schemes] == ["noauth", "oauth2"]
         assert "sign_in" not in Chat(acme, acme.keys["agent"]).tools()
 
+    @pytest.mark.extended
     def test_keeps_the_guests_carts_readable(self, acme, guest):
         paid = guest.call("create_checkout", **CART)
         pay(acme, paid)

@@ -90,6 +90,7 @@ class TestAPastedLink:
                 [step] = {result["next_step"] for result in results}
                 assert advice.OPEN_LINK in step
 
+    @pytest.mark.extended
     def test_leads_a_guest_to_sign_in_and_then_to_the_order(self, acme, guest, mails):
         owner, other = Assistant.of(acme), Assistant.of(acme, name="Other", host="other.example")
         paid = owner.complete(owner.cart(), None)

@@ -66,6 +66,7 @@ class TestARetry:
 
         assert "may be paid" in model.call("create_checkout", **MUGS)["error"]["message"]
 
+    @pytest.mark.extended
     def test_can_buy_after_a_decline(self, model):
         model.complete(model.create(idempotency_key="mugs"), "pay", "pm_card_chargeDeclined")
 
@@ -94,6 +95,7 @@ def test_a_second_buyer_with_the_same_key_is_told_how_to_buy(model):
 
 
 class TestARepeat:
+    @pytest.mark.extended
     @pytest.mark.parametrize(
         ("first", "second"),
         [

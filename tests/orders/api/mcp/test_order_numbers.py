@@ -16,6 +16,7 @@ def buy(model, email):
     return model.complete(model.create(buyer={"email": email}), None)["order"]
 
 
+@pytest.mark.extended
 def test_finds_the_callers_order_however_the_number_is_written(acme):
     add_product(acme)
     open_to_guests(acme)
@@ -37,6 +38,7 @@ def test_finds_the_callers_order_however_the_number_is_written(acme):
     assert again == first
 
 
+@pytest.mark.extended
 def test_a_key_with_several_buyers_needs_the_orders_email(acme):
     add_product(acme)
     model = Model(acme)
@@ -66,6 +68,7 @@ def test_an_order_without_an_email_needs_its_id(acme):
     assert model.call("get_order", order_id=order["order_id"])["number"] == order["number"]
 
 
+@pytest.mark.extended
 def test_an_assistant_finds_only_its_buyers_order(acme, settings):
     settings.SENDS_MAIL = True
     stocked(acme)

@@ -40,6 +40,7 @@ def test_an_ended_purchase_is_not_called_complete(acme, capture, action, state, 
     assert {result["order"]["status"] for result in results[3:]} == {state}
 
 
+@pytest.mark.extended
 def test_a_lapsed_order_does_not_hide_that_its_checkout_was_paid_again(acme, stripe):
     model, checkout_id = Mcp(acme), acme.checkout(capture="manual")
     stripe.expire(model.complete(checkout_id, "first")["order"]["payment"]["reference"])

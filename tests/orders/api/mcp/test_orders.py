@@ -62,6 +62,7 @@ def test_an_empty_list_does_not_hide_a_payment_with_an_unknown_outcome(model, st
     assert "may have succeeded" in listed["next_step"]
 
 
+@pytest.mark.extended
 def test_every_order_has_the_buyers_link_except_for_other_callers(model):
     checkout = model.create(buyer={"email": EMAIL})
     paid = model.complete(checkout, "key")

@@ -18,6 +18,7 @@ CEILING = 6_800
 CARD = {"handler": "stripe", "token": "pm_card_visa"}
 
 
+@pytest.mark.sample("US-agent")
 @pytest.mark.parametrize("payer", ["agent", "guest"])
 @pytest.mark.parametrize("country", ["DE", "US"])
 def test_an_errand_stays_under_its_ceiling(acme, country, payer):

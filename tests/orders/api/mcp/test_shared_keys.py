@@ -146,6 +146,7 @@ class TestTheSameKeyForACheckout:
         assert model.complete(again, "other")["order_id"] == paid["order_id"]
         assert stripe.summary(acme.account).charges == 1
 
+    @pytest.mark.extended
     def test_a_retry_without_the_email_finds_its_order_with_it(self, model):
         paid = buy_for_ada(model, idempotency_key="mugs")
         refused = model.call("create_checkout", line_items=MUGS, idempotency_key="mugs")
@@ -200,6 +201,7 @@ class TestRequestStatus:
 
         assert leaks(model.call("get_request_status", idempotency_key="pay", **BO)) == []
 
+    @pytest.mark.extended
     def test_opens_a_reference_only_to_the_program_that_sends_it(self, acme, model):
         ada, bo = (
             Chat(acme, acme.keys["agent"], headers={"Sarvex-Purchase": reference})

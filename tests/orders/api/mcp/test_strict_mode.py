@@ -68,6 +68,7 @@ def test_buys_without_a_mandate(acme, kind):
     assert model.call("get_mandate")["data"] == []
 
 
+@pytest.mark.extended
 def test_retries_that_differ_only_in_blanks_are_one_request(acme, stripe):
     add_product(acme)
     models = [Model(acme), StrictModel(acme), BlankModel(acme)]

@@ -137,6 +137,7 @@ class TestACart:
 
         assert model.follow(model.cart()) == (READ if model.kind == "guest" else PAY)
 
+    @pytest.mark.sample("guest-cancelled")
     @pytest.mark.parametrize("end", ["expired", "cancelled"])
     def test_that_has_ended_is_replaced(self, model, end):
         checkout_id = model.cart()["checkout_id"]
@@ -159,6 +160,7 @@ class TestACart:
 
 
 class TestAPayment:
+    @pytest.mark.sample("buyer")
     def test_that_is_declined_keeps_its_checkout(self, acme, model):
         model.cart()
         declined, read = model.pay("decline"), model.read()
@@ -167,6 +169,7 @@ class TestAPayment:
         assert model.follow(declined) == (READ if model.kind == "guest" else PAY)
         assert len(payments(acme)) == (model.kind != "guest")
 
+    @pytest.mark.sample("key-unknown")
     @pytest.mark.parametrize("state", ["challenge", "unknown"])
     def test_without_an_outcome_is_only_read(self, acme, stripe, model, state):
         checkout_id = model.cart()["checkout_id"]
@@ -198,6 +201,7 @@ class TestARejectedPayment:
             assert step.index("do not pay again") < step.index(suggested_call(result).tool)
         assert model.follow(results[-1]) == PAY
 
+    @pytest.mark.sample("change1-key")
     @pytest.mark.parametrize("change", [{"unit_amount": 1600}, {"stock": 1}])
     def test_after_a_change_in_the_store_updates_the_cart(self, acme, model, change):
         total = model.cart()["amount_total"]
@@ -233,6 +237,7 @@ class TestAnApiKey:
 
         assert model.follow(model.pay(mandate=mandate)) == "get_mandate"
 
+    @pytest.mark.sample("held-request_cancellation-key")
     @pytest.mark.parametrize(
         ("state", "tool"), [("held", CANCEL), ("voided", ""), ("lapsed", READ)]
     )
@@ -255,6 +260,7 @@ class TestAnApiKey:
         assert operator.follow(operator.call("get_order", order_id=order_id)) == ""
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("model", ["buyer"], indirect=True)
 def test_a_budget_pays_corrects_and_repeats(acme, model):
     model.client.grant("100.00")
@@ -279,6 +285,7 @@ ORDER_STATES = {
 
 
 class TestAnOrder:
+    @pytest.mark.sample("key-shipped and refunded")
     @pytest.mark.parametrize("state", ORDER_STATES)
     def test_offers_only_a_request_that_is_possible(self, acme, model, state):
         actions, expected = ORDER_STATES[state]
@@ -295,6 +302,7 @@ class TestAnOrder:
             assert read()["next_step"].startswith("Do not promise a refund")
             assert model.follow(read()) == ""
 
+    @pytest.mark.sample("key")
     def test_after_a_wrong_request_leads_to_the_right_one(self, model):
         model.buy()
         named = {"order_id": model.known["order_id"]}

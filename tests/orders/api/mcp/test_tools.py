@@ -245,6 +245,7 @@ class TestRetries:
         model.shop.catch_up()
         assert model.complete(checkout, "c", token)["status"] == "completed"
 
+    @pytest.mark.extended
     def test_with_a_new_checkout_are_detected(self, model, charges):
         checkout = model.create(buyer={"email": EMAIL})
         model.complete(checkout, "key")

@@ -180,6 +180,7 @@ class TestRegistration:
             post_form("/oauth/token", form, HTTP_AUTHORIZATION=f"Basic {basic}").status_code == 200
         )
 
+    @pytest.mark.sample("cursor://anysphere.cursor-mcp/oauth/callback-cursor://")
     @pytest.mark.parametrize(
         ("uri", "shown"),
         [

@@ -101,6 +101,7 @@ class TestAuthorizationRequest:
             assert "An app on this device" in flow.open().text
             assert flow.exchange(flow.code()).status_code == 200
 
+    @pytest.mark.extended
     def test_may_spell_the_resource_in_several_ways(self, flow, settings):
         settings.SARVEX_DEFAULT_MERCHANT = flow.shop.id
 

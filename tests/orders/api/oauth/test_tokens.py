@@ -90,6 +90,7 @@ class TestAccessToken:
         )
         assert not flow.is_accepted({"access_token": tokens["refresh_token"]})
 
+    @pytest.mark.extended
     def test_needs_a_mandate_if_the_merchant_requires_one(self, flow, no_cache_expiry):
         agent, name = flow.mcp(flow.connect()), flow.buyer.connections.get().agent
         request = RequestFactory().post(flow.path, HTTP_AUTHORIZATION=f"Bearer {agent.token}")
@@ -164,6 +165,7 @@ class TestRefresh:
         assert refreshed["refresh_token"] != tokens["refresh_token"]
         assert not flow.is_accepted(tokens)
 
+    @pytest.mark.extended
     def test_can_be_repeated_days_after_its_response_was_lost(self, flow, settings):
         tokens = flow.connect()
         flow.refresh(tokens)
@@ -189,6 +191,7 @@ class TestRefresh:
         assert error_of(flow.refresh(third)) == INVALID_GRANT
         assert not flow.is_accepted(third)
 
+    @pytest.mark.extended
     def test_cannot_change_the_merchant_or_the_client(self, flow, rival):
         tokens, resource = flow.connect(), f"{ISSUER}/merchants/{rival.id}/mcp"
         other = Flow.registered(flow.shop)
@@ -218,6 +221,7 @@ class TestRevocation:
         assert error_of(flow.refresh(tokens)) == INVALID_GRANT
 
 
+@pytest.mark.extended
 def test_pruning_keeps_the_client_of_a_connection(alone, flow):
     idle, unused = flow.refresh(flow.connect()).json(), Flow.registered(flow.shop)
     flow.code()

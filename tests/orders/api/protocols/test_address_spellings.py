@@ -25,6 +25,7 @@ def shop(acme):
     return acme
 
 
+@pytest.mark.extended
 def test_a_territory_has_one_total_and_null_means_absent(shop):
     created = create_cart(shop, shipping_address=SAN_JUAN | {"state": "P.R.", "country": "USA"})
     address = SAN_JUAN | {"state": None, "line2": None, "phone": "", "country": "PRI"}

@@ -134,6 +134,7 @@ def test_a_page_without_a_form_is_not_offered(agent):
     assert not offers_page(agent.complete(checkout_id, "pm_card_chargeDeclined"))
 
 
+@pytest.mark.sample("rest")
 def test_a_decline_offers_the_page_without_changing_its_replay(agent, card_form):
     checkout_id = agent.open()
 
@@ -146,6 +147,7 @@ def test_a_decline_offers_the_page_without_changing_its_replay(agent, card_form)
         assert offers_page(first)
 
 
+@pytest.mark.sample("rest")
 def test_a_mandate_error_offers_the_page_only_if_that_helps(acme, agent, card_form):
     small, stopped, checkout_id = new_mandate(acme, max_total=1), new_mandate(acme), agent.open()
     change_mandate(acme, stopped, "suspend")

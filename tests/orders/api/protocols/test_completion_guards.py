@@ -51,6 +51,7 @@ def before_next_payment(monkeypatch, action):
 
 
 class TestAPriceThatTheAgentHasNotSeen:
+    @pytest.mark.extended
     def test_is_not_charged_after_the_merchant_changed_the_cart(self, shop):
         acp = Acp(shop)
         session_id = acp.open()

@@ -35,6 +35,7 @@ def method(document):
 
 
 class TestUcp:
+    @pytest.mark.extended
     def test_estimates_tax_and_shipping_without_a_street(self, shop):
         ucp = Ucp.of(shop)
 
@@ -131,6 +132,7 @@ class TestAcp:
 
 
 class TestBuyersPage:
+    @pytest.mark.extended
     def test_asks_only_for_the_email_of_an_untaxed_download(self, shop):
         TaxRate.objects.filter(merchant=shop.id).delete()
         tab = Tab(shop, open_cart(shop, items(EBOOK=1)))
@@ -138,6 +140,7 @@ class TestBuyersPage:
         assert "Order confirmed" in tab.go(tab.pay(tab.card())["url"])
         assert shop.orders()[0]["buyer"] == {"email": EMAIL}
 
+    @pytest.mark.extended
     def test_needs_no_street_for_a_taxed_download(self, shop):
         tab = Tab(shop, open_cart(shop, items(EBOOK=1)))
 
@@ -163,6 +166,7 @@ class TestBuyersPage:
         assert "Add the street address" not in tab.submit(**details)
         assert "Pay 30.00 USD" in tab.submit(**details, state="NY")
 
+    @pytest.mark.extended
     def test_offers_pickup_where_nothing_is_shipped(self, shop):
         tab = Tab(shop, open_cart(shop))
         tab.submit(email=EMAIL, name="Ada", country="SG", line1="1 Quay", postal_code="238801")

@@ -22,6 +22,7 @@ def buyer(request, acme):
     return BUYERS[request.param](acme)
 
 
+@pytest.mark.sample("mcp")
 def test_a_lost_response_is_pending_until_the_retry_finds_the_charge(acme, buyer):
     token = acme.token("drop_after", amount=3000)
     complete = partial(buyer.complete, buyer.open(), new_key(), token)
@@ -30,6 +31,7 @@ def test_a_lost_response_is_pending_until_the_retry_finds_the_charge(acme, buyer
     assert acme.provider().summary().charges == 1
 
 
+@pytest.mark.sample("ucp")
 @pytest.mark.fast("ucp")
 def test_a_database_that_fails_after_the_charge_leaves_it_pending(acme, buyer):
     complete = partial(buyer.complete, buyer.open(), new_key(), "pm_card_visa")

@@ -38,6 +38,7 @@ def bought(shop: Shop, **changes: Any) -> dict[str, Any]:
 
 
 class TestDetection:
+    @pytest.mark.extended
     def test_ignores_normal_purchases(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = acme.checkout(buyer=BUYER), new_key()
         for _ in range(3):
@@ -50,6 +51,7 @@ class TestDetection:
 
         assert list_anomalies(acme) == []
 
+    @pytest.mark.extended
     def test_reports_the_same_purchase_under_another_key(
         self, acme: Shop, rival: Shop, stripe: SandboxControl
     ) -> None:
@@ -70,6 +72,7 @@ class TestDetection:
         assert "35.00 USD" in anomaly["detail"]
         assert list_anomalies(rival) == []
 
+    @pytest.mark.sample("goods")
     @pytest.mark.parametrize("differs", ["a day", "currency", "goods", "amount"])
     def test_ignores_purchases_that_differ_in_one_attribute(self, acme: Shop, differs: str) -> None:
         tee = [{"sku": "TEE-M", "quantity": 1, "unit_amount": 3500}]
@@ -89,6 +92,7 @@ class TestDetection:
 
         assert list_anomalies(acme) == []
 
+    @pytest.mark.extended
     def test_clears_a_duplicate_after_its_refund(self, acme: Shop, stripe: SandboxControl) -> None:
         first, second = bought(acme), bought(acme)
         assert len(list_anomalies(acme)) == 1
@@ -119,6 +123,7 @@ class TestDetection:
         assert anomaly["order_ids"] == [rows[1].id, rows[2].id]
         assert anomaly["idempotency_key"] == key
 
+    @pytest.mark.extended
     def test_reports_a_late_charge_of_a_failed_operation(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -175,6 +180,7 @@ class TestDetection:
         assert "re_twice" in anomaly["detail"]
         assert "5.00 USD" in anomaly["detail"]
 
+    @pytest.mark.extended
     def test_reports_an_outcome_unknown_for_an_hour(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -232,6 +238,7 @@ class TestPagination:
             (anomaly["at"] for anomaly in paged), reverse=True
         )
 
+    @pytest.mark.extended
     def test_filters_by_kind(self, acme: Shop, stripe: SandboxControl) -> None:
         bought(acme)
         bought(acme)

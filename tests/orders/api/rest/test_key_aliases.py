@@ -28,7 +28,7 @@ def look_up(shop, checkout, **caller):
 
 class TestTheCheckoutAlias:
     # Version 0.1.0 stored a keyless attempt under the alias itself.
-    @pytest.mark.sample("False")
+    @pytest.mark.extended
     @pytest.mark.parametrize("decline_is_from_0_1", [False, True])
     def test_finds_the_order_and_all_attempts(self, shop, decline_is_from_0_1):
         checkout = shop.checkout()

@@ -94,6 +94,7 @@ class TestInvalidKey:
 
 
 class TestUnusualKey:
+    @pytest.mark.extended
     def test_replays_like_any_other(self, acme: Shop, stripe: SandboxControl) -> None:
         for number, form in enumerate(VALID):
             unique = new_key()[-12:]
@@ -170,6 +171,7 @@ class TestUnusualKey:
         ]
         assert len(set(sent)) == 2 * len(pairs)
 
+    @pytest.mark.extended
     def test_can_be_looked_up(self, acme: Shop, stripe: SandboxControl) -> None:
         for key in ("a%2Fb", "a/b/c", "k:1", "{k}", "a,b", "k?x=1#y"):
             acme.complete(acme.checkout(), key)
@@ -180,6 +182,7 @@ class TestUnusualKey:
 
 
 class TestKeyOfRejectedRequest:
+    @pytest.mark.extended
     def test_can_be_reused(self, acme: Shop, stripe: SandboxControl) -> None:
         checkout, key = acme.checkout(), new_key()
 

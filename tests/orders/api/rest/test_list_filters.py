@@ -21,6 +21,7 @@ pytestmark = pytest.mark.slow
 
 
 class TestFilters:
+    @pytest.mark.extended
     def test_find_an_order_by_its_ids_and_buyer(self, acme: Shop, stripe: SandboxControl) -> None:
         buyer = {"email": "Zoe.100%_Sure@Example.com", "name": "Zo\u00eb O'Hara"}
         checkout, key = acme.checkout(buyer=buyer), new_key()

@@ -53,6 +53,7 @@ def every_request(merchant_id):
 
 @pytest.mark.system
 class TestClassesFromTheSettings:
+    @pytest.mark.sample("Deny-stocktaking")
     @pytest.mark.parametrize(("header", "text"), [("Deny", "stocktaking"), ("Throttle", "in 42")])
     def test_apply_to_every_route(self, acme, server, header, text):
         headers = {"Authorization": f"Bearer {acme.keys['merchant']}", header: "1"}

@@ -16,6 +16,7 @@ def totals(document):
     return {name: document[name] for name in TOTALS}
 
 
+@pytest.mark.extended
 def test_are_in_every_form_of_the_order_and_outlast_a_refund(acme, stripe):
     order = acme.complete(acme.checkout(**TOTALS), new_key()).json()
 

@@ -58,6 +58,7 @@ class TestARefund:
 
         assert len(refunds.get().trace_reference) == 23
 
+    @pytest.mark.extended
     def test_external_refund_stores_the_bank_reference(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -69,6 +70,7 @@ class TestARefund:
 
 
 class TestADispute:
+    @pytest.mark.extended
     def test_stores_the_evidence_deadline(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
         dispute = stripe.dispute(payment_of(acme, order_id), account=acme.account)

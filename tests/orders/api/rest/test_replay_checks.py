@@ -66,6 +66,7 @@ def variations(shop, rival, path, body, role):
     }
 
 
+@pytest.mark.sample("complete")
 @pytest.mark.parametrize("route", ["complete", "refund"])
 def test_a_retry_is_checked_and_logged(acme, rival, route):
     if route == "complete":

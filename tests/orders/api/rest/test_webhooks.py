@@ -83,6 +83,7 @@ class TestAnEndpoint:
             "invalid_request",
         )
 
+    @pytest.mark.extended
     def test_can_be_tested_rotated_and_deleted(self, acme: Shop) -> None:
         with receiver() as shop:
             endpoint = register_endpoint(acme, url=shop.url)
@@ -150,6 +151,7 @@ class TestADelivery:
 
 
 class TestEvents:
+    @pytest.mark.extended
     def test_are_listed_in_order_from_a_position(self, acme: Shop, rival: Shop) -> None:
         for shop in (acme, rival):
             for _ in range(3):
@@ -170,6 +172,7 @@ class TestEvents:
     def test_after_must_be_a_number(self, acme: Shop, after: str) -> None:
         problem(acme.get(f"{{m}}/events?after={after}"), "invalid_request")
 
+    @pytest.mark.extended
     def test_match_the_openapi_document(self, acme: Shop, stripe: SandboxControl) -> None:
         order_id = acme.bought()
         assert acme.order_action(order_id, "requests", {"type": "cancel"}).status == 201

@@ -37,6 +37,7 @@ def convert(ucp, cart_id, key=""):
     return ucp.create(cart(address=ADDRESS, MUG=9) | {"cart_id": cart_id} | BUYER, key=key)
 
 
+@pytest.mark.extended
 def test_every_conversion_gives_the_same_checkout(acme, ucp):
     created = ucp.create_cart(cart(codes=["FIVE"]))
     cart_id = created.json()["id"]
@@ -108,6 +109,7 @@ def test_the_discounts_parent_is_still_a_string():
     assert _capability(DISCOUNT, LATEST)["extends"] == CHECKOUT
 
 
+@pytest.mark.extended
 def test_a_cart_that_the_buyer_paid_at_its_link_is_not_charged_again(acme):
     stock_shop(acme, ships=False)
     add_public_keys(acme)

@@ -272,6 +272,7 @@ def test_a_database_outage_is_a_503(ucp, monkeypatch):
     assert response.headers["Retry-After"]
 
 
+@pytest.mark.extended
 def test_checkouts_of_the_native_api_can_be_completed(ucp):
     address = {
         "name": "Ada Byron",

@@ -165,6 +165,7 @@ def test_a_registered_platform_is_never_a_guest(acme, guest):
     assert search(Ucp.of(acme).register("banned", "none", is_enabled=False)).status == 403
 
 
+@pytest.mark.extended
 def test_the_host_must_select_a_shop_that_allows_guests(acme, rival, guest, profile_host, settings):
     settings.ALLOWED_HOSTS = ["testserver", f"{rival.id}.example"]
     MerchantHost.objects.create(merchant_id=rival.id, host=f"{rival.id}.example")

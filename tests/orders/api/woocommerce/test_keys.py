@@ -76,6 +76,7 @@ def test_it_only_refunds_the_shops_orders(sale, merchant, rival):
     assert sale.in_sarvex()["amount_refunded"] == 100
 
 
+@pytest.mark.extended
 def test_it_ends_with_a_new_download_or_another_store(sale, merchant, staff):
     old, key = (key_in(download(merchant)) for _ in range(2))
     connect(merchant, staff.credentials | {"consumer_secret": "cs_new"})

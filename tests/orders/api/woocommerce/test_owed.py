@@ -87,6 +87,7 @@ def test_a_manager_who_pays_at_the_same_time_pays_once(sale, box, offer, paid):
     assert paid() == 1650
 
 
+@pytest.mark.sample("bounced-cash")
 @pytest.mark.parametrize("way", ["api", "dashboard", "cash"])
 def test_a_stale_page_pays_nothing(sale, box, offer, stripe, paid, way):
     if way == "api":
@@ -101,6 +102,7 @@ def test_a_stale_page_pays_nothing(sale, box, offer, stripe, paid, way):
     assert box.load()["offer"] is None
 
 
+@pytest.mark.sample("manual")
 def test_an_unknown_outcome_is_shown_and_not_offered_again(sale, box, offer, stripe, paid):
     stripe.fault("drop_after", account=sale.merchant.account, **REFUNDS)
     assert box.send(offer) == "unknown"
@@ -111,6 +113,7 @@ def test_an_unknown_outcome_is_shown_and_not_offered_again(sale, box, offer, str
     assert paid() == 1650
 
 
+@pytest.mark.extended("manual")
 def test_an_unsent_refund_is_offered_again(sale, box, offer, stripe, paid):
     stripe.fault("rate_limited", account=sale.merchant.account, **REFUNDS)
     assert box.send(offer) == "rejected"
@@ -120,6 +123,7 @@ def test_an_unsent_refund_is_offered_again(sale, box, offer, stripe, paid):
     assert (paid(), box.load()["offer"], sale.row.state) == (1650, None, "synced")
 
 
+@pytest.mark.sample("manual")
 def test_a_bounce_needs_a_new_offer(sale, box, offer, stripe, paid):
     box.send(offer)
     fail_refunds(sale, stripe)
@@ -158,6 +162,7 @@ def test_several_debts_are_sent_one_at_a_time(sale, box, stripe, paid):
     assert (paid(), box.load()["offer"], sale.in_sarvex()["shipping_holds"]) == (4050, None, [])
 
 
+@pytest.mark.extended
 def test_equal_dashboard_refunds_that_bounce_are_each_sent(sale, box, stripe):
     refunds = [sale.merchant.refund_in_dashboard(stripe, sale.id, 500) for _ in range(2)]
     sale.merchant.post_events(stripe)

@@ -88,6 +88,7 @@ class TestTokens:
         assert sent_charges(shop) == []
 
 
+@pytest.mark.sample("clp-3500-350000")
 @pytest.mark.parametrize(
     ("currency", "amount", "value"),
     [

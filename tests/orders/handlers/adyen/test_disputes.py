@@ -38,6 +38,7 @@ def send(shop):
     return send
 
 
+@pytest.mark.sample("SCHEME_ARBITRATION_WON-Won")
 @pytest.mark.parametrize(
     ("code", "status"),
     [

@@ -29,6 +29,7 @@ def discrepancy(order_id):
     return Order.objects.get(id=order_id).provider_differs
 
 
+@pytest.mark.sample("refund")
 @pytest.mark.parametrize("action", ["capture", "void", "refund"])
 def test_a_modification_is_pending_until_its_webhook(shop, action):
     order = bought(shop, capture="automatic" if action == "refund" else "manual")

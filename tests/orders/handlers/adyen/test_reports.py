@@ -168,6 +168,7 @@ class TestReconciliation:
         events = ProviderEvent.objects.filter(merchant=shop.id)
         assert not events.filter(event_id__startswith="report:").exists()
 
+    @pytest.mark.sample("manual-succeed-failed")
     @pytest.mark.parametrize(
         ("capture", "behaviour", "status"),
         [

@@ -47,7 +47,7 @@ def test_the_bank_challenges_the_buyer_once(shop, assistant):
     assert not saved.keys() & {"authenticationData", "channel", "storePaymentMethod"}
 
 
-@pytest.mark.sample("challenge_later-payment_requires_action")
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("behaviour", "code"),
     [("challenge_later", "payment_requires_action"), ("decline_later", "payment_declined")],

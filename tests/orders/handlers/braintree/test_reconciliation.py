@@ -33,7 +33,7 @@ def days_later(stripe):
     return shift
 
 
-@pytest.mark.sample("automatic-refund_outside-arguments0-expected0")
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("capture", "action", "arguments", "expected"),
     [

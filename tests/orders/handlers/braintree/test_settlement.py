@@ -102,6 +102,7 @@ class TestRace:
 
 
 class TestLostRequest:
+    @pytest.mark.sample("without_keys-500")
     @pytest.mark.usefixtures("either_account")
     @pytest.mark.parametrize("amount", [500, 3500])
     def test_a_refund_is_found_while_the_search_lags(self, shop, braintree, amount):
@@ -116,6 +117,7 @@ class TestLostRequest:
         assert shop.order_action(order, "refund", {"amount": amount}, key=key).status == 200
         assert len(braintree.requests(kind="refund")) == 1
 
+    @pytest.mark.sample("without_keys")
     @pytest.mark.usefixtures("either_account")
     def test_an_absent_refund_is_never_resent(self, shop, braintree):
         order, key = shop.buy(), new_key()
@@ -137,6 +139,7 @@ class TestLostRequest:
         assert look_up_later(shop)["status"] == "failed"
         assert shop.order_action(order, action, key=key).status == 200
 
+    @pytest.mark.extended
     @pytest.mark.usefixtures("either_account")
     def test_a_refund_is_not_repeated_after_a_database_restore(self, shop, braintree):
         order, key = shop.buy(), new_key()

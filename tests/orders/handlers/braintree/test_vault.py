@@ -138,6 +138,7 @@ class TestRestore:
         assert assistant.pay_saved(cart, key).get("order_id") == order_id
         assert braintree.summary().charges == 2
 
+    @pytest.mark.extended
     @pytest.mark.usefixtures("alone")
     def test_payments_wait_for_the_search_to_catch_up(self, assistant, braintree):
         braintree.configure(search_lags=True)

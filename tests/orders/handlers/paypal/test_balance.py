@@ -22,6 +22,7 @@ def yesterday(stripe):
     stripe.shift_clock(-DAY)
 
 
+@pytest.mark.extended("EUR")
 @pytest.mark.parametrize("settlement_currency", [None, "EUR"])
 def test_matches_paypals_ledger_after_repeated_reads(
     stripe, shop, paypal, yesterday, settlement_currency

@@ -36,6 +36,7 @@ def problem(response):
 
 
 class TestOrderCheck:
+    @pytest.mark.extended("units0-34.99", "units1-35.01", "units4-different account")
     @pytest.mark.parametrize(
         ("units", "message"),
         [
@@ -271,6 +272,7 @@ class TestCreatedResponse:
         assert (response.status, response.json()["decline_code"]) == (402, code)
         assert shop.orders() == []
 
+    @pytest.mark.sample("pending_then_decline-402-manual")
     @pytest.mark.parametrize("capture", ["automatic", "manual"])
     @pytest.mark.parametrize(
         ("behaviour", "status"), [("pending", 200), ("pending_then_decline", 402)]
@@ -302,6 +304,7 @@ def test_charges_a_wallet_order(shop, method):
 
 
 class TestCurrencies:
+    @pytest.mark.sample("huf-1000-10")
     @pytest.mark.parametrize(
         ("currency", "refund", "value"),
         [("jpy", 1001, "1001"), ("huf", 1000, "10"), ("eur", 5, "0.05")],

@@ -143,6 +143,7 @@ class TestChangeAtPayPal:
     def payment(self, shop, order_id):
         return reference_of(shop, order_id)
 
+    @pytest.mark.extended
     def test_a_dashboard_refund_is_not_the_charges_own(self, shop, paypal, order_id, payment):
         paypal.refund_outside(payment, 500)  # it inherits the charge's custom_id
 
@@ -167,6 +168,7 @@ class TestChangeAtPayPal:
 
         assert shop.order(order_id)["capture_failed"] is True
 
+    @pytest.mark.sample("True-0")
     @pytest.mark.parametrize(("won", "disputed"), [(True, 0), (False, 3500)])
     def test_a_dispute_counts_once(self, shop, paypal, order_id, payment, won, disputed):
         dispute = paypal.dispute(payment)

@@ -22,6 +22,7 @@ def check(shop, token):
     handler_of(shop).payment_form({}).check_token(token, visit())
 
 
+@pytest.mark.sample("button0-automatic-200-payments0")
 @pytest.mark.parametrize(
     ("button", "capture", "status", "payments"),
     [

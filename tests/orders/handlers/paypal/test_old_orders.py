@@ -29,7 +29,7 @@ def status_after_look_up(shop):
     return operations.latest("created_at").status
 
 
-@pytest.mark.sample("audit_log-automatic", "report-manual")
+@pytest.mark.sample("report-manual")
 @pytest.mark.parametrize("capture", ["automatic", "manual"])
 @pytest.mark.parametrize("source", ["audit_log", "webhook", "report"])
 def test_is_refunded_by_its_capture_id(shop, paypal, monkeypatch, source, capture):
@@ -51,6 +51,7 @@ def test_is_refunded_by_its_capture_id(shop, paypal, monkeypatch, source, captur
     assert (state.captured_amount, state.refunded_amount) == (3500, 3500)
 
 
+@pytest.mark.extended
 def test_follows_refunds_and_disputes_at_paypal(shop, paypal):
     order_id = shop.buy()
     payment = purge(shop, order_id)
@@ -123,6 +124,7 @@ def test_an_unresolved_charge_gets_its_order(shop, paypal, behaviour):
     assert len(shop.orders()) == 1
 
 
+@pytest.mark.sample("True")
 @pytest.mark.parametrize("is_final_refund", [False, True])
 def test_a_refund_that_only_the_capture_shows_stays_unknown(
     stripe, shop, paypal, monkeypatch, is_final_refund

@@ -122,6 +122,7 @@ class TestCharging:
 
         assert (outcome.result, outcome.requires_action) == (Result.DECLINED, True)
 
+    @pytest.mark.extended
     def test_a_cancelled_or_deleted_wallet_is_declined(self, shop, paypal, assistant, consent):
         paypal.act("cancel_agreement", token=consent.token)
         errors = [assistant.pay_saved(assistant.cart())["error"]]

@@ -29,12 +29,14 @@ def created_tokens(paypal):
     return [json.loads(event.body)["resource"]["id"] for event in events]
 
 
+@pytest.mark.extended
 def test_the_captures_response_is_enough(shop, paypal):
     paypal.configure(customer_ids="ignored", lists_tokens=False)
 
     assert [token_of(pay_and_save(stocked(shop)))] == created_tokens(paypal)
 
 
+@pytest.mark.extended
 def test_a_lost_response_needs_no_webhook(shop, paypal):
     paypal.fault("drop_after", kind="charge")
     consent = pay_and_save(stocked(shop))
@@ -43,6 +45,7 @@ def test_a_lost_response_needs_no_webhook(shop, paypal):
     assert [token_of(consent)] == created_tokens(paypal)
 
 
+@pytest.mark.sample("accepted")
 @pytest.mark.parametrize(
     "customer_ids", [pytest.param("accepted", marks=pytest.mark.fast), "rejected"]
 )
@@ -55,6 +58,7 @@ def test_a_late_webhook_goes_to_its_own_buyer(shop, paypal, customer_ids):
     assert [token_of(first), token_of(second)] == created_tokens(paypal)
 
 
+@pytest.mark.extended
 def test_a_token_without_a_consent_id_is_not_assigned(shop, paypal):
     paypal.configure(vaults_late=True, customer_ids="ignored")
     consent = pay_and_save(stocked(shop))

@@ -64,6 +64,7 @@ class TestAPurchase:
         payment = handler_of(shop).read_payment(operation["reference"])
         assert (payment.operation_id, payment.checkout_id) == (operation["id"], "")
 
+    @pytest.mark.sample("eur-1999-19.99-10.00")
     @pytest.mark.parametrize(
         ("currency", "amount", "total", "refund"),
         [("jpy", 3500, "3500.0", "1000"), ("isk", 350000, "3500.0", "10"),
@@ -167,6 +168,7 @@ class TestAPendingReceipt:
         assert pay(shop, shop.token("pending")).status == 200
         assert len(sent(shop, "read")) == 3
 
+    @pytest.mark.sample("pending-provider")
     @pytest.mark.parametrize(
         ("behaviour", "waiting_for"),
         [

@@ -65,6 +65,7 @@ class TestACaptureOrVoid:
 
 
 class TestARefund:
+    @pytest.mark.sample("True-1000")
     @pytest.mark.parametrize(("succeeded", "refunded"), [(True, 1000), (False, 0)])
     def test_counts_only_once_its_transaction_succeeds(self, shop, succeeded, refunded):
         order = shop.buy("slow_refund")

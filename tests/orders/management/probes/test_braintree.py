@@ -144,6 +144,7 @@ class TestOneTap:
         assert probe(shop, "--only=one_tap").verdicts["one_tap"] == "pending"
         assert shop.provider().requests(kind="charge") == []
 
+    @pytest.mark.extended
     def test_can_be_resumed_after_its_card_was_removed(self, shop):
         assert probe(shop, "--only=one_tap", person=lambda _: None).verdicts["one_tap"] == "pending"
 
@@ -151,6 +152,7 @@ class TestOneTap:
 
         assert (report.verdicts["one_tap"], report.error) == ("agrees", "")
 
+    @pytest.mark.extended
     def test_runs_when_a_check_of_0_5_0_is_resumed(self, shop):
         row = probe(shop, "--only=charge").row
         [tap] = [result for result in row.results if result["name"] == "one_tap"]

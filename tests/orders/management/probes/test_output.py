@@ -13,7 +13,7 @@ from tests.support.shops.shop import open_shop
 pytestmark = pytest.mark.slow
 
 
-@pytest.mark.sample("stripe")
+@pytest.mark.extended
 @pytest.mark.parametrize("handler", ["stripe", "paypal", "adyen", "braintree"])
 def test_a_healthy_first_run_is_short_and_names_the_next_command(stripe, handler):
     shop = open_shop("acme", handlers=(handler,))
@@ -39,6 +39,7 @@ def test_provoked_errors_are_logged_only_with_the_details(stripe, caplog):
     assert "paypal_error" in caplog.text
 
 
+@pytest.mark.extended
 def test_a_finished_run_has_no_next_command(stripe):
     report = probe(open_shop("acme", handlers=("shop_pay",)))
 
@@ -46,6 +47,7 @@ def test_a_finished_run_has_no_next_command(stripe):
     assert report.output.splitlines()[-1].startswith("Nothing left to run: ")
 
 
+@pytest.mark.extended
 def test_a_difference_fails_a_first_run_with_its_details(acme):
     with Reversal("decline", CHARGE, response=("insufficient_funds", "other")).applied():
         report = probe(acme)
@@ -71,6 +73,7 @@ def test_verbosity_2_lists_every_probe(acme):
     assert set(report.verdicts) <= set(rows)
 
 
+@pytest.mark.sample("--only=passed_challenge")
 @pytest.mark.parametrize("argument", ["--resume", "--only=passed_challenge"])
 def test_a_script_that_waits_for_a_result_gets_status_1(acme, argument, tmp_path, capsys):
     probe(acme, "--only=replay")

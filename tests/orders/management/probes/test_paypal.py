@@ -30,6 +30,7 @@ def option(**options):
     return lambda shop: shop.provider().configure(**options)
 
 
+@pytest.mark.extended
 def test_each_stage_confirms_its_probes(shop):
     paypal = shop.provider()
     paypal.configure(report_delay=3 * 3600)

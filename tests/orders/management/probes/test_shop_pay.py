@@ -27,6 +27,7 @@ def test_one_token_is_enough_with_automatic_capture(shop):
     assert len(shop.provider().payments()) == 1
 
 
+@pytest.mark.extended
 def test_all_agree_with_manual_capture(shop):
     capture_manually(shop)
 
@@ -44,7 +45,7 @@ def test_a_live_shop_is_noticed_and_keeps_no_money(shop):
     assert all(paid.captured == paid.refunded for paid in shop.provider().payments())
 
 
-@pytest.mark.sample("automatic-all")
+@pytest.mark.extended
 @pytest.mark.parametrize("only", [[], ["--only=charge"]], ids=["all", "charge"])
 @pytest.mark.parametrize("is_manual", [False, True], ids=["automatic", "manual"])
 def test_a_real_payment_is_the_last_one_and_is_returned(shop, is_manual, only):

@@ -22,7 +22,7 @@ def stored_key(merchant_id, handler="stripe"):
     return AgentSettings.of(merchant_id).payment.get(handler, {}).get("publishable_key")
 
 
-@pytest.mark.sample("adyen")
+@pytest.mark.extended
 @pytest.mark.parametrize("handler", ["stripe", "adyen"])
 def test_the_form_saves_the_key_only_in_the_mode_of_the_credentials(handler):
     shop = shop_without_provider()

@@ -53,6 +53,7 @@ class SelfHosted(StripeHandler):
     )
 
 
+@pytest.mark.extended
 class TestChecklist:
     def test_follows_the_merchants_data(self):
         shop = shop_without_provider()
@@ -104,7 +105,7 @@ class TestProvider:
         assert shop.account not in f"{pages}{entry}{caplog.text}"
         manager.see(f"{SETUP}/providers/square", status=404)
 
-    @pytest.mark.sample("paypal")
+    @pytest.mark.extended
     @pytest.mark.parametrize("handler", ["paypal", "adyen", "braintree", "shop_pay"])
     def test_of_any_kind_can_be_connected(self, acme, handler):
         manager = member_of(acme, "manager")

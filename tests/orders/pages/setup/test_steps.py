@@ -53,6 +53,7 @@ def manager(acme):
 
 
 class TestShopDetails:
+    @pytest.mark.extended
     def test_are_saved_together_and_shown_in_settings(self, acme, manager):
         form = manager.form(DETAILS, **VALUES, imprint="https://roth.example/impressum")
         page = manager.send(DETAILS, form).text
@@ -65,6 +66,7 @@ class TestShopDetails:
         assert (merchant.seller_address, merchant.locale) == ("Ring 3", "de")
         assert (merchant.time_zone, states(acme, "details")) == ("Europe/Berlin", ["Done"])
 
+    @pytest.mark.extended
     @pytest.mark.parametrize(
         "wrong",
         [{"terms": "agb"}, {"tax_number": "1\n2"}, {"time_zone": ""}, {"support_email": "a@"}],
@@ -102,6 +104,7 @@ class TestShippingAndTax:
 
         assert states(acme, "products", "shipping", "tax") == ["Done", *["In your store"] * 2]
 
+    @pytest.mark.extended
     def test_can_be_skipped_and_done_later(self, acme, manager):
         add_product(acme)
         for step in ("tax", "shipping", "tax"):
@@ -170,6 +173,7 @@ def test_neither_a_provider_nor_going_live_can_be_skipped():
     assert states(shop, "provider", "live") == ["To do", "To do"]
 
 
+@pytest.mark.extended
 def test_setup_is_complete_only_while_an_assistant_can_connect(acme, manager, public):
     add_public_keys(open_roastery(acme))
     ShippingOption.objects.filter(merchant=acme.id).update(countries=["DE"])
@@ -193,6 +197,7 @@ def test_setup_is_complete_only_while_an_assistant_can_connect(acme, manager, pu
     assert PROMPT not in manager.see("/orders/")  # it is live
 
 
+@pytest.mark.sample("agents/assistants-values3-agents", "store/products/new-values1-store/products")
 @pytest.mark.parametrize(
     ("path", "values", "usual_page"),
     [

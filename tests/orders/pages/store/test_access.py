@@ -25,6 +25,7 @@ def audit_entries(shop):
     return MutationAttempt.objects.filter(merchant_id=shop.id).count()
 
 
+@pytest.mark.extended
 def test_a_viewer_reads_every_list_and_changes_nothing(acme):
     rows, viewer = entries(acme), member_of(acme, "viewer")
     forms, before = [*entry_urls(rows), *(f"{BASE}/{tab}/new" for tab in rows)], audit_entries(acme)

@@ -70,6 +70,7 @@ def test_an_approved_key_is_checked_and_saved_once(flow, acme, woo, caplog):
     assert secret not in f"{waiting}{store.sealed}{entry}{page}{caplog.text}"
 
 
+@pytest.mark.extended
 def test_only_the_same_manager_of_the_same_merchant_can_finish(flow, acme, rival):
     flow.start()
     flow.call_back()
@@ -84,6 +85,7 @@ def test_only_the_same_manager_of_the_same_merchant_can_finish(flow, acme, rival
     assert "WooCommerce is connected." in flow.finish()
 
 
+@pytest.mark.extended
 def test_a_request_and_its_key_expire(flow):
     flow.start()
     names = key_requests._names(flow.state)

@@ -16,6 +16,7 @@ def countries(shop):
     return ShippingOption.objects.get(merchant=shop.id).countries
 
 
+@pytest.mark.extended
 def test_an_option_ships_to_ticked_and_typed_countries(acme, manager):
     typed = ["Deutschland, United Kingdom; se no", "AT"]
     assert re.search(r'"checkbox"[^>]* value="AT"[^>]*>\s*Austria', manager.see(f"{SHIPPING}/new"))
@@ -54,6 +55,7 @@ def test_the_api_and_feeds_take_names_too(acme):
     assert targets == ["US", "CA", "MX"]
 
 
+@pytest.mark.sample("details0-AT", "details3-DE", "details6-PL")
 @pytest.mark.parametrize(
     ("details", "country"),
     [

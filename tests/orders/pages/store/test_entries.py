@@ -37,6 +37,7 @@ class TestProductList:
         assert "PDF 15.00 USD Stock: Unlimited Held: 0 For sale" in page
         assert "TEE 15.00 USD Stock: -1 Held: 0 Oversold" in page
 
+    @pytest.mark.extended
     def test_pages_through_a_search(self, acme, manager):
         for number in range(30):
             add_product(acme, f"MUG-{number:02}")
@@ -92,6 +93,7 @@ class TestTaxClass:
     def class_of(self, shop, sku="TEA"):
         return Product.objects.get(merchant_id=shop.id, sku=sku).tax_class
 
+    @pytest.mark.extended
     def test_is_chosen_from_the_shops_classes(self, acme, manager, tea):
         add_rate(open_shop("rival"), "DE", "5", tax_class="books")
         url, cup = f"{PRODUCTS}/new", MUG | {"sku": "CUP"}
@@ -102,6 +104,7 @@ class TestTaxClass:
         submit(manager, url, **cup, tax_class="reduced")
         assert self.class_of(acme, "CUP") == "reduced"
 
+    @pytest.mark.extended
     def test_without_a_rate_stays_until_another_is_chosen(self, acme, manager, tea):
         assert "selected>7% (no rate)<" in manager.see(tea)
         assert "is saved" in submit(manager, tea, name="Green tea").text
@@ -118,6 +121,7 @@ class TestTaxClass:
         assert "is saved" in manager.send(tea, form | {"name": "Green tea"}).text
         assert self.class_of(acme) == "books"
 
+    @pytest.mark.extended
     def test_without_a_rate_is_flagged_in_the_list(self, acme, manager, tea):
         add(acme, "products", sku="GIFT", name="Gift", unit_amount=1, tax_class="x", taxable=False)
         page = text(manager.see(PRODUCTS))
@@ -138,6 +142,7 @@ class TestTaxClass:
 
 
 class TestCreate:
+    @pytest.mark.sample("19,99-1.000-expected0")
     @pytest.mark.parametrize(
         ("price", "stock", "expected"),
         [
@@ -155,6 +160,7 @@ class TestCreate:
         entry = MutationAttempt.objects.get(merchant_id=acme.id, mutation_type="create_product")
         assert entry.actor == manager.actor
 
+    @pytest.mark.extended
     def test_requires_confirmation_of_an_ambiguous_price(self, acme, manager):
         page = submit(manager, f"{PRODUCTS}/new", **MUG | {"unit_amount": "12.500"})
         assert "Save with 12,500.00 USD" in page.text
@@ -225,6 +231,7 @@ class TestEdit:
     def buy_two(self, shop):
         assert shop.complete(open_cart(shop), new_key()).status == 200
 
+    @pytest.mark.extended
     def test_keeps_a_stock_count_that_changed_meanwhile(self, acme, manager, stripe):
         url = f"{PRODUCTS}/{add_product(acme, stock=10).pk}"
         form = form_of(manager.see(url))
@@ -255,6 +262,7 @@ class TestEdit:
         product = stored(Product, acme)
         assert (product.is_active, product.stock) == (False, -2)
 
+    @pytest.mark.extended
     def test_changes_nothing_if_nothing_was_edited(self):
         shop = open_shop("nordljus", time_zone="Europe/Stockholm")
         rows, manager = entries(shop), member_of(shop, "manager")

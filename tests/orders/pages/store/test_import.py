@@ -112,6 +112,7 @@ def test_asks_questions_and_imports_only_what_was_previewed(acme, manager):
     assert answer(url, {"answer.missing": "keep"}) == url
 
 
+@pytest.mark.extended
 def test_remembers_the_answer_about_missing_counts(acme, manager):
     def upload(sku, answer=""):
         headings = "Handle,Title,Variant SKU,Variant Price,Variant Inventory Tracker"
@@ -184,6 +185,7 @@ def test_limits_the_size_of_uploads(manager, monkeypatch):
     assert (response.status_code, "This file is too large" in response.text) == (413, True)
 
 
+@pytest.mark.extended
 def test_is_for_the_merchants_own_managers(acme, rival, manager):
     url, viewer = preview(manager, many_rows(1)), member_of(acme, "viewer")
     outsider, strict = member_of(rival, "manager"), Client(enforce_csrf_checks=True)

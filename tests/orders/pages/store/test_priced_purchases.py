@@ -12,6 +12,7 @@ pytestmark = pytest.mark.usefixtures("stripe")
 ADDRESS = {"name": "Ada", "line1": "Weg 1", "city": "Köln", "postal_code": "50667", "country": "DE"}
 
 
+@pytest.mark.extended
 def test_shows_the_shipping_option_and_the_codes_that_applied(acme, manager):
     add_product(acme)
     ShippingOption.objects.create(merchant_id=acme.id, name="Pick-up", amount=0)

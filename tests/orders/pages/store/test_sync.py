@@ -69,6 +69,7 @@ def order_id(acme, stripe):
 
 
 class TestPurchasePage:
+    @pytest.mark.extended
     def test_has_no_card_and_one_store_query_without_a_store(self, manager, order_id):
         with CaptureQueriesContext(connection) as queries:
             page = manager.see(f"/orders/{order_id}")
@@ -77,6 +78,7 @@ class TestPurchasePage:
         assert len([query for query in queries if 'FROM "orders_store' in query["sql"]]) == 1
         manager.see(f"/orders/{order_id}/retry-sync", status=404)
 
+    @pytest.mark.extended
     def test_shows_a_synced_order_without_a_retry(self, acme, manager, order_id):
         store_order(order_id, connect_store(acme), number="1047", state="synced", synced_at=NOW)
 
@@ -122,6 +124,7 @@ class TestPurchasePage:
         assert "The sync is queued" in second
         assert StoreOrder.objects.get(order_id=order_id).state == "pending"
 
+    @pytest.mark.extended
     def test_offers_to_write_a_missing_order_only_until_it_ships(self, acme, manager, order_id):
         store_order(order_id, connect_store(acme), number="1047", state="missing")
         before = section(manager.see(f"/orders/{order_id}"), "store")
@@ -201,6 +204,7 @@ class TestLists:
         assert self.listed(viewer, BASE, orders) == {"differs", "pending"}
         assert self.listed(viewer, f"{BASE}?state=differs", orders) == {"differs"}
 
+    @pytest.mark.extended
     def test_the_queue_has_problems_and_orders_that_are_late(self, manager, rival, orders):
         url = "/orders/?queue=store_problems"
         assert self.listed(manager, url, orders) == {"differs"}
@@ -211,6 +215,7 @@ class TestLists:
         assert self.listed(manager, url, orders) == {"differs", "pending"}
         assert "Store problems" not in member_of(rival, "manager").see("/orders/")
 
+    @pytest.mark.extended
     def test_the_queue_drops_an_order_whose_finding_is_closed(self, acme, manager, orders):
         merchant, kind = Merchant.objects.get(id=acme.id), "store_order_differs"
         evidence = {"order_ids": [orders["differs"]], "operation_ids": []}
@@ -236,6 +241,7 @@ class TestLists:
         assert "disconnected" not in auditor.see(f"{stores}&state=failing")
 
 
+@pytest.mark.extended
 def test_follows_an_order_through_a_real_store(acme, manager, stripe, http_store):
     http_store.connect(acme)
     order_id = acme.bought()

@@ -303,7 +303,7 @@ class TestPage:
 
         assert "changed after the preview" in manager.send(url, {}).text
 
-    @pytest.mark.slow
+    @pytest.mark.extended
     def test_shows_it_again_if_the_stock_to_inherit_has_changed(self, merchant, manager):
         url = preview(manager, "sku,name,price\nCUP,Mug,10\n")
         url = manager.client.post(url, {"answer.renamed": "withdraw"})["Location"]

@@ -26,6 +26,7 @@ def from_model(shop, code, **fields):
     DiscountCode.objects.create(merchant_id=shop.id, code=code, percent_off=50, **fields)
 
 
+@pytest.mark.sample("fields0-1000-from_api")
 @pytest.mark.parametrize(
     "create", [from_api, from_model, pytest.param(from_form, marks=pytest.mark.slow)]
 )

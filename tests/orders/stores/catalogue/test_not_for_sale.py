@@ -92,6 +92,7 @@ class TestTaxClassWithoutARate:
         assert is_paid(shop)
         assert Order.objects.get(merchant=shop.id).amount_total == 2500
 
+    @pytest.mark.sample("")
     @pytest.mark.slow
     @pytest.mark.parametrize("query", ["", "q=mug", "q=mugg", "q=mug&max_price=5000", "sku=MUG"])
     def test_is_not_listed(self, shop, query):
@@ -202,7 +203,7 @@ class TestLiveShopWithoutRates:
         assert "must first add a tax rate" in result.response.content.decode()
         assert not shop.provider().payments()
 
-    @pytest.mark.slow
+    @pytest.mark.extended
     def test_tells_the_merchant_how_to_answer(self, shop, monkeypatch):
         go_live(shop)
         manager = member_of(shop, "manager")
@@ -213,7 +214,7 @@ class TestLiveShopWithoutRates:
         monkeypatch.setattr(Merchant, "excludes", lambda *_: False)  # as if Stripe were live
         assert self.ERROR[1] in link_page(shop)
 
-    @pytest.mark.slow
+    @pytest.mark.extended
     def test_is_asked_again_after_deleting_the_rates_that_it_kept(self, shop):
         go_live(shop)
         rate, manager = add_rate(shop, "DE", "19"), member_of(shop, "manager")
@@ -266,6 +267,7 @@ class TestLastShippingOption:
         add(acme, "shipping-options", name="Free", amount=0)
         assert is_paid(acme, **DETAILS)
 
+    @pytest.mark.sample("rest")
     @pytest.mark.parametrize("entry_point", ENTRY_POINT_CASES)
     def test_stops_a_cart_that_is_already_priced(self, acme, option, entry_point):
         checkout_id = open_cart(acme, role="merchant", **DETAILS)
@@ -291,7 +293,7 @@ class TestLastShippingOption:
 
         assert is_paid(acme, **DETAILS)
 
-    @pytest.mark.slow
+    @pytest.mark.extended
     def test_the_page_says_so_before_and_after(self, acme, option):
         manager, url = member_of(acme, "manager"), f"{BASE}/shipping-options/{option['id']}/delete"
         assert "your last shipping option" in manager.see(url)

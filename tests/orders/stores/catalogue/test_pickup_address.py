@@ -52,6 +52,7 @@ def shop(acme, stripe):
 
 
 class TestCheckout:
+    @pytest.mark.sample("{'country': 'US'}")
     @pytest.mark.parametrize(
         "address", [BASEL, None, {"country": "AT"}, {"country": "US"}], ids=str
     )
@@ -170,6 +171,7 @@ class TestWithoutTheBuyersAddress:
         order = client.order(client.complete(created["id"]).json()["order"]["id"]).json()
         assert totals(order)["tax"] == 1900
 
+    @pytest.mark.extended
     def test_payment_page(self, shop):
         add_public_keys(shop)
         tab = Tab(shop, create_cart(shop, MUG, buyer={"email": EMAIL}).json()["id"])
@@ -241,6 +243,7 @@ class TestForm:
     def address(self, name):
         return ShippingOption.objects.filter(name=name).latest("id").address
 
+    @pytest.mark.extended
     def test_creates_a_pickup(self, manager):
         fields = BONN | {"country": "Germany", "pickup": "on"}
 
@@ -268,6 +271,7 @@ class TestForm:
 
         assert self.address("Counter") is None
 
+    @pytest.mark.sample("change2")
     @pytest.mark.parametrize(
         "change", [{"postal_code": "531"}, {"country": ""}, {"country": "Narnia"}, {"line1": ""}]
     )

@@ -55,6 +55,7 @@ def test_follows_the_shops_rates(acme, currency, earlier, fields, included, taxe
     assert (rate["included_in_prices"], rate["applies_to_shipping"]) == (included, taxes_shipping)
 
 
+@pytest.mark.sample("discount-codes-typed3-sent3")
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("collection", "typed", "sent"),

@@ -113,6 +113,7 @@ def test_imports_read_the_class(acme, content, classes, note):
 
 @pytest.mark.slow
 class TestWarnings:
+    @pytest.mark.sample("/orders/setup")
     @pytest.mark.parametrize("page", ["/orders/setup", "/orders/store/tax-rates"])
     def test_follow_the_rates_of_a_country_that_gets_deliveries(self, acme, page):
         manager = member_of(open_roastery(acme), "manager")

@@ -104,7 +104,7 @@ class TestMissingCounts:
         run(WOO)
         assert on_sale(merchant) == {"VASE": None}
 
-    @pytest.mark.slow
+    @pytest.mark.extended
     def test_the_page_shows_the_cause_and_takes_the_answer(self, acme, merchant, run):
         manager = member_of(acme, "manager")
         manager.client.post(preview(manager, VASE))
@@ -211,7 +211,7 @@ class TestGiftCards:
 
         assert (merchant.products.count(), on_sale(merchant)) == (2, {})
 
-    @pytest.mark.slow
+    @pytest.mark.extended
     def test_the_page_takes_the_answer_and_remembers_it(self, acme, merchant, run):
         manager = member_of(acme, "manager")
         manager.client.post(preview(manager, GIFT))

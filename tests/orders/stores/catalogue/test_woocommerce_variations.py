@@ -90,6 +90,7 @@ def test_does_not_sell_an_any_option_without_its_values(parent):
     assert "which are not sold: 1 (row 3)" in notes
 
 
+@pytest.mark.sample("20000-rows0", "300-rows3", "387-rows2")
 @pytest.mark.parametrize(
     ("values", "rows"),
     [

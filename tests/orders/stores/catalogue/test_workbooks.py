@@ -268,7 +268,7 @@ def test_a_parcels_quantity_is_read_in_any_script():
     assert line.quantity == 2
 
 
-@pytest.mark.slow
+@pytest.mark.extended
 def test_parcels_below_a_million_formatted_blank_rows_are_read():
     gap = '<row s="0" customFormat="1"><c s="0"/></row>' * 1_000_000
     content = with_rows([["Order", "Tracking"]], gap + text_row(["A-1", "JD0000000011"]))
@@ -278,6 +278,7 @@ def test_parcels_below_a_million_formatted_blank_rows_are_read():
     assert (line.order, line.number) == ("A-1", 1_000_002)
 
 
+@pytest.mark.sample('t="str"><f>""</f><v></v>')
 @pytest.mark.slow
 @pytest.mark.parametrize("cell", ['t="str"><f>""</f><v></v>', 't="inlineStr"><is><t/></is>'])
 def test_too_many_rows_that_only_look_blank_are_refused(cell):

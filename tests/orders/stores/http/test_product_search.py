@@ -9,6 +9,7 @@ from tests.orders.stores.woocommerce.test_products import skus
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.sample("3")
 @pytest.mark.parametrize("limit", [1, 3, 20])
 def test_finds_each_match_once_in_a_large_store(http_store, monkeypatch, limit):
     monkeypatch.setattr(connector, "PAGE_SIZE", 2)

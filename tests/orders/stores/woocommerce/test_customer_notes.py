@@ -27,6 +27,7 @@ def test_only_the_newest_are_shown_and_a_long_one_is_cut(sale):
     assert (len(first), first[:3], first[-2:], others) == (1000, "a b", "b…", ["5", "4", "3", "2"])
 
 
+@pytest.mark.sample("down")
 @pytest.mark.parametrize("fault", ["down", "hangs"])
 def test_the_order_is_shown_without_the_shop(sale, woo, monkeypatch, fault):
     monkeypatch.setattr(tool, "TIME_LIMIT", 0.2)

@@ -29,6 +29,7 @@ def test_a_free_rate_does_not_replace_the_stores_default(shop, woo, client_of):
     assert cart["shipping_amount"] == 500
 
 
+@pytest.mark.extended
 def test_a_chosen_rate_stays_until_it_is_removed(shop, woo):
     def update(**changes):
         return assistant.call("update_checkout", checkout_id=checkout_id, **changes)

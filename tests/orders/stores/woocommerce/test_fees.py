@@ -169,6 +169,7 @@ def test_the_shipping_and_each_fee_are_refunded_at_their_own_rate(acme, woo, sel
     ]
 
 
+@pytest.mark.extended
 def test_the_checkouts_shipping_amount_refunds_the_fees_too(acme, sell):
     order = sell()
 
@@ -191,6 +192,7 @@ def test_the_refund_form_has_a_field_for_each(acme, woo, sell):
     assert mail.context["items"] == ["Cool box: 2.14 USD"]
 
 
+@pytest.mark.extended
 def test_a_fee_that_staff_refund_in_the_shop_is_requested_by_name(woo, sell):
     order = sell()
     [copy] = woo.orders()
@@ -213,6 +215,7 @@ def test_the_plugins_form_refunds_the_fee_that_it_names(sell):
     assert _item_choice(order, read_refund(order, form)).shipping_parts == [428, 0, 100]
 
 
+@pytest.mark.extended
 def test_a_credit_lowers_the_items_and_not_the_shipping(acme, woo, sell):
     woo.add_fee("Loyalty", "-10.00")
     order = sell()

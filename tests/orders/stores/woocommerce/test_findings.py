@@ -72,6 +72,7 @@ def move_tax_into_the_price(woo, row):
     assert edited["total"] == "33.00"
 
 
+@pytest.mark.extended
 class TestTax:
     def test_the_poll_reports_other_tax_in_the_same_total(self, acme, woo):
         row = sync(buy(acme))
@@ -91,6 +92,7 @@ class TestTax:
 
 
 class TestRejectedCoupon:
+    @pytest.mark.extended
     def test_is_reported_until_the_merchant_accepts_it(self, acme, woo):
         woo.add_coupon("once", "10", usage_limit=1)
         row = buy(acme, discount_codes=["once"])
@@ -145,6 +147,7 @@ class TestNote:
         assert "refund 33.00 USD" in note["note"]
         assert (row.due_at, row.unconfirmed_write) == (None, "")
 
+    @pytest.mark.extended
     def test_a_connector_without_notes_still_reports_the_refund(self, acme, woo, settings):
         settings.STORE_CONNECTORS = {"woocommerce": f"{__name__}.WithoutNotes"}
         row = sync(buy(acme))

@@ -34,7 +34,7 @@ def pay_both(shop, *checkouts):
     return sorted(order["amount_total"] for order in shop.orders())
 
 
-@pytest.mark.sample("limit0-bo@buyer.example-1")
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("limit", "other_email", "discounted"),
     [
@@ -60,6 +60,7 @@ def test_a_buyers_limit_holds_while_the_coupon_has_uses_left(acme, woo):
     assert pay_both(acme, first, second).count(1500) == 1
 
 
+@pytest.mark.extended
 def test_erasure_removes_the_hold_that_is_named_after_the_buyer(acme, woo):
     woo.add_coupon("half", "50", usage_limit=5, usage_limit_per_user=1)
     acme.complete(open_checkout(acme, discount_codes=["half"])["id"], new_key())
@@ -72,6 +73,7 @@ def test_erasure_removes_the_hold_that_is_named_after_the_buyer(acme, woo):
     assert (buyer_holds.count(), holds.count()) == (0, count - 1)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("skus", [("RED:s", "RED:m"), ("BLUE", "GREEN:m")])
 def test_variations_share_their_stock(acme, woo, skus):
     parent = woo.add_product("TEE", "", stock=1, options={"Size": ["S", "M"]})

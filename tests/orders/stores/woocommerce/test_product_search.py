@@ -32,6 +32,7 @@ def large(woo, store, monkeypatch):
 
 
 class TestSearch:
+    @pytest.mark.sample("20")
     @pytest.mark.parametrize("limit", [1, 20])
     def test_finds_each_match_once_in_a_large_store(self, large, limit):
         red = ["H0", "H1", "H2", "H4", "H5", "H6"]

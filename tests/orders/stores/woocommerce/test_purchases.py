@@ -80,7 +80,7 @@ def test_a_purchase_and_its_refund_arrive_once(acme, woo, fault):
     assert acme.order(order_id)["merchant_order_id"] == order["number"]
 
 
-@pytest.mark.slow
+@pytest.mark.extended
 def test_a_buyer_approves_a_cart_over_the_budget_with_one_tap(acme, woo):
     buyer.add_public_keys(acme)
     assistant = Assistant.of(acme)
@@ -94,7 +94,7 @@ def test_a_buyer_approves_a_cart_over_the_budget_with_one_tap(acme, woo):
     assert sorted(order["total"] for order in woo.orders()) == ["14.95", "31.93"]
 
 
-@pytest.mark.slow
+@pytest.mark.extended
 def test_a_partly_shipped_withdrawal_restocks_the_unshipped_units(acme, woo):
     order_id = buy(acme)
     acme.order_action(order_id, "ship", {"line_items": [{"index": 0, "quantity": 1}]})

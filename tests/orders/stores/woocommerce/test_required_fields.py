@@ -50,6 +50,7 @@ def shop(alone, acme, woo, store):
     stop_calling(Store.objects.filter(merchant=acme.id))
 
 
+@pytest.mark.sample("address3-options3-missing3")
 @pytest.mark.parametrize(
     ("address", "options", "missing"),
     [
@@ -166,6 +167,7 @@ def test_reconnecting_applies_changed_settings_at_once(shop, woo):
     assert create_cart(shop, **fields).json()["messages"] == []
 
 
+@pytest.mark.extended
 def test_acp_and_ucp_name_their_own_fields(shop):
     expected = [("missing", "$.buyer.email"), ("missing", "$.buyer.phone_number")]
     platform = acp.Acp(shop)

@@ -15,6 +15,7 @@ def send_as(release, form):
     return form.sender.client.post(form.path, fields, follow=True).text
 
 
+@pytest.mark.extended
 @in_both_uis
 @pytest.mark.parametrize("release", [None, "99.0.0"])
 def test_is_replaced_by_an_empty_form_with_the_same_token(acme, stripe, ui_user, release):
@@ -31,6 +32,7 @@ def test_is_replaced_by_an_empty_form_with_the_same_token(acme, stripe, ui_user,
     assert acme.order(order_id)["amount_refunded"] == 600
 
 
+@pytest.mark.extended
 def test_offers_no_new_form_if_it_was_submitted_before(acme, stripe, ui_user):
     form = ui_user.session.opens(ui_user.path(acme.bought(), "refund"), extra="5", reason="Late")
     form.send()

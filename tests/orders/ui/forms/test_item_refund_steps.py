@@ -38,6 +38,7 @@ def test_an_empty_form_refunds_nothing(acme):
     assert acme.order(order_id)["amount_refunded"] == 0
 
 
+@pytest.mark.extended
 def test_a_returned_unit_does_not_cancel_one_that_is_still_to_ship(acme):
     order_id = buy_items(acme, MUG=2)
     acme.order_action(order_id, "ship", {"line_items": [{"index": 0, "quantity": 1}]})
@@ -50,6 +51,7 @@ def test_a_returned_unit_does_not_cancel_one_that_is_still_to_ship(acme):
     assert acme.order(order_id)["status"] == "shipped"
 
 
+@pytest.mark.extended
 def test_cancelling_refunds_and_restocks_everything(acme):
     order_id = buy_items(acme)
 
@@ -68,6 +70,7 @@ def test_an_order_that_shipped_while_the_form_was_open_is_not_cancelled(acme):
     assert (acme.order(order_id)["amount_refunded"], stock_of(acme)) == (0, (7, 0))
 
 
+@pytest.mark.extended
 def test_support_needs_approval_for_items_above_its_limit(acme):
     order_id = buy_items(acme)
     path = f"/admin/purchases/{order_id}/refund/"
@@ -82,6 +85,7 @@ def test_support_needs_approval_for_items_above_its_limit(acme):
     assert (acme.order(order_id)["amount_refunded"], stock_of(acme, "TEE")) == (2000, (10, 0))
 
 
+@pytest.mark.extended
 def test_a_unit_that_shipped_before_the_approval_is_not_refunded_as_unshipped(acme):
     order_id = buy_items(acme)
     path = f"/admin/purchases/{order_id}/refund/"

@@ -87,6 +87,7 @@ def send(request, acme):
     return lambda path, *args, **typed: submit(user.client, pattern.format(path), *args, **typed)
 
 
+@pytest.mark.extended
 def test_refund(acme, send):
     ship_half(acme, order_id := buy(acme))
 
@@ -95,6 +96,7 @@ def test_refund(acme, send):
     assert acme.order(order_id)["amount_refunded"] == LINES * 200
 
 
+@pytest.mark.extended
 def test_capture_and_ship(acme, send):
     order_id = buy(acme, capture="manual")
 
@@ -105,6 +107,7 @@ def test_capture_and_ship(acme, send):
     assert (order["amount_captured"], order["status"]) == (LINES * 100 + 500, "shipped")
 
 
+@pytest.mark.extended
 def test_send_again(acme, send):
     ship_half(acme, order_id := buy(acme))
 
@@ -115,6 +118,7 @@ def test_send_again(acme, send):
     ] * 2
 
 
+@pytest.mark.extended
 def test_assign(acme, send):
     ship_half(acme, order_id := buy(acme))
     acme.order_action(order_id, "refund", {"amount": LINES * 100})
@@ -124,6 +128,7 @@ def test_assign(acme, send):
     assert account_of(Order.objects.get(id=order_id)).amount_unassigned == 0
 
 
+@pytest.mark.extended
 def test_close_and_restock(acme, send):
     ship_half(acme, order_id := buy(acme))
     acme.order_action(order_id, "refund", {"amount": LINES * 100})
@@ -133,6 +138,7 @@ def test_close_and_restock(acme, send):
     assert acme.order(order_id)["status"] == "shipped"
 
 
+@pytest.mark.extended
 def test_accept_a_return(acme, send):
     ship_half(acme, order_id := buy(acme))
     request = requested(acme, order_id, *[1] * LINES)
@@ -142,6 +148,7 @@ def test_accept_a_return(acme, send):
     assert acme.order(order_id)["amount_refunded"] == LINES * 100
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("form", ["cancel", "return", "withdrawal"])
 def test_a_buyers_request(acme, form):
     order_id = buy(acme)
@@ -154,6 +161,7 @@ def test_a_buyers_request(acme, form):
     assert len(OrderRequest.objects.get(order=order_id).line_items) == LINES
 
 
+@pytest.mark.sample("admin")
 def test_exchange_every_line_of_a_catalogue_order(acme, send):
     Product.objects.bulk_create(
         Product(merchant_id=acme.id, sku=sku, name="Tea", unit_amount=100 + index // 2)

@@ -50,6 +50,7 @@ def test_a_user_ships_two_parcels_and_marks_a_parcel_delivered(acme, is_staff):
     assert (bool(first["delivered_at"]), second["delivered_at"]) == (True, None)
 
 
+@pytest.mark.extended
 def test_the_form_ships_only_the_units_that_it_showed(acme):
     order_id, manager = buy_items(acme), member_of(acme, "manager")
     path = f"/orders/{order_id}/ship"

@@ -48,6 +48,7 @@ class TestAReceipt:
         assert "Email is not configured." in user.see(receipt)
         assert not Mail.objects.filter(merchant=acme.id).exists()
 
+    @pytest.mark.extended
     def test_cannot_be_sent_by_a_read_only_user(
         self, acme: Shop, mails: MailServer, site: Site
     ) -> None:

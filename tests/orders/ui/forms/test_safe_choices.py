@@ -46,6 +46,7 @@ def half_shipped(shop):
 
 
 class TestRestock:
+    @pytest.mark.extended
     @pytest.mark.parametrize(
         ("boxes", "restocked"),
         [
@@ -75,6 +76,7 @@ class TestRestock:
 
         assert sold(acme)["MUG"] == 2
 
+    @pytest.mark.extended
     @pytest.mark.parametrize(
         ("form", "typed"),
         [
@@ -89,6 +91,7 @@ class TestRestock:
         assert re.search("62.90 EUR (refunded|marked)", page)
         assert sold(acme) == {"MUG": 1}
 
+    @pytest.mark.extended
     def test_is_ticked_when_money_is_assigned(self, acme, manager):
         order_id = buy(acme)
         acme.order_action(order_id, "refund", {"amount": 910})
@@ -97,6 +100,7 @@ class TestRestock:
 
         assert "MUG" not in sold(acme)
 
+    @pytest.mark.extended("-False-2")
     @pytest.mark.parametrize(
         ("box", "came_back", "missing"), [("on", False, 1), ("", False, 2), ("on", True, 1)]
     )
@@ -113,6 +117,7 @@ class TestRestock:
         assert (sold(acme)["MUG"], acme.order(order_id)["amount_refunded"]) == (missing, 0)
         assert ("It restocks 1 × MUG." in summary) == bool(box and not came_back)
 
+    @pytest.mark.extended
     def test_stays_cleared_after_an_error(self, acme, manager):
         order_id = buy(acme)
         form = opened(manager, f"/orders/{order_id}/refund", unshipped_1="1", says="")
@@ -136,6 +141,7 @@ class TestSendingAgain:
         assert "asked to return 1 × Mug" in page
         assert sold(acme) == SHIPPED
 
+    @pytest.mark.extended
     def test_shows_a_summary_first(self, acme, manager):
         path = f"/orders/{buy(acme, ships=True)}/parcels/1/resend"
 
@@ -159,6 +165,7 @@ class TestSendingAgain:
         assert "The replacement is shipped" in form.send().text
         assert sold(acme) == {"BOOK": 1, "MUG": 1, "TEE-L": 11}
 
+    @pytest.mark.extended
     def test_counts_the_unit_that_came_back(self, acme, manager):
         path = f"/orders/{buy(acme, ships=True)}/parcels/1/resend"
         Product.objects.filter(merchant=acme.id, sku="MUG").update(stock=0)
@@ -169,6 +176,7 @@ class TestSendingAgain:
 
 
 class TestAnOrderThatWasChargedTwice:
+    @pytest.mark.extended
     @in_both_uis
     def test_leads_to_the_extra_payment(self, acme, stripe, ui_user):
         order_id, user = buy(acme), ui_user.session
@@ -183,6 +191,7 @@ class TestAnOrderThatWasChargedTwice:
         assert primary(page) == ["Refund the extra payment in Stripe"]
         assert f"The extra payment is {extra}" in page
 
+    @pytest.mark.extended
     def test_returns_its_own_payment_only_on_purpose(self, acme, stripe, manager):
         order_id = buy(acme)
         make_intent(stripe, acme, acme.operations()[0]["id"])
@@ -216,6 +225,7 @@ class TestAnOrderThatWasChargedTwice:
 
         assert "extra payment" not in manager.see(f"/orders/{order_id}/void")
 
+    @pytest.mark.extended("buyer")
     @pytest.mark.parametrize("same", ["buyer", "number"])
     def test_as_two_orders_leads_to_the_one_that_is_not_needed(self, acme, manager, same):
         Merchant.objects.filter(id=acme.id).update(order_payments="many")

@@ -32,6 +32,7 @@ class TestARefund:
         assert stripe.summary(acme.account).refunds == 1
         assert all("10.00 USD refunded." in page.text for page in pages)
 
+    @pytest.mark.extended
     def test_stale_form_is_rejected_and_shows_current_amounts(
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser
     ) -> None:
@@ -46,7 +47,7 @@ class TestARefund:
         assert "<dt>Refunded</dt><dd>1.00 USD</dd>" in page.text
         assert stripe.summary(acme.account).refunds == 1
 
-    @pytest.mark.sample("pages")
+    @pytest.mark.extended
     @in_both_uis
     def test_rejects_another_users_intent(
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser
@@ -61,6 +62,7 @@ class TestARefund:
         assert page.status_code == 409
         assert stripe.summary(acme.account).refunds == 1
 
+    @pytest.mark.extended
     def test_needs_confirmation_if_the_button_showed_another_amount(
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser
     ) -> None:
@@ -77,6 +79,7 @@ class TestARefund:
         assert "10.00 USD refunded." in form.send().text
         assert REPLAY_NOTICE in form.send().text
 
+    @pytest.mark.extended
     @pytest.mark.parametrize(
         ("entered", "formatted"), [("12.345", "12,345.00"), ("2,500", "2,500.00")]
     )
@@ -90,6 +93,7 @@ class TestARefund:
         assert f">Refund {formatted} USD</button>" in page
         assert stripe.summary(acme.account).refunds == 0
 
+    @pytest.mark.extended
     def test_accepts_a_decimal_comma(
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser
     ) -> None:
@@ -99,6 +103,7 @@ class TestARefund:
 
         assert "10.50 USD refunded." in page
 
+    @pytest.mark.extended
     def test_pending_refund_shows_the_expected_delay(
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser
     ) -> None:
@@ -140,7 +145,7 @@ class TestARefund:
         assert "The payment provider declined it:" in page
         assert acme.order(order_id)["amount_refund_pending"] == 0
 
-    @pytest.mark.sample("pages")
+    @pytest.mark.extended
     @in_both_uis
     def test_records_the_actor_and_reason(
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser
@@ -187,6 +192,7 @@ class TestShipping:
         assert "The order is shipped." in form.send().text
         assert REPLAY_NOTICE in form.send().text
 
+    @pytest.mark.extended
     def test_a_waiting_dispute_needs_confirmation(self, acme, ui_user):
         order_id = acme.bought()
         path, payment = ui_user.path(order_id, "ship"), acme.order(order_id)["payment"]["reference"]
@@ -200,6 +206,7 @@ class TestShipping:
             "The order is shipped." in ui_user.session.opens(path, despite_dispute="on").send().text
         )
 
+    @pytest.mark.extended
     def test_second_form_gets_a_conflict(
         self, acme: Shop, stripe: SandboxControl, ui_user: UiUser
     ) -> None:
@@ -213,7 +220,7 @@ class TestShipping:
 
 
 class TestAvailableActions:
-    @pytest.mark.sample("pages-manager-authorised0-paid0")
+    @pytest.mark.extended
     @pytest.mark.parametrize(
         ("ui_name", "role", "authorised", "paid"),
         [

@@ -39,7 +39,7 @@ def parcels(order_id):
     return [(parcel["tracking_number"], parcel["line_items"]) for parcel in stored]
 
 
-@pytest.mark.sample("1", "3", "4")
+@pytest.mark.sample("1", "3")
 @pytest.mark.parametrize(
     ("text", "expected"),
     [
@@ -111,6 +111,7 @@ def test_a_box_from_a_later_file_is_added_after_review(acme, mails, order_id, ma
     assert not progress_of(Order.objects.get(id=order_id)).is_delivered
 
 
+@pytest.mark.extended
 def test_the_selected_orders_slips_print_together(acme, rival, order_id, manager):
     second, foreign = buy_items(acme, TEE=2), rival.bought()
     assert "Print packing slips" in manager.see("/orders/")

@@ -14,7 +14,7 @@ BUYER = {"email": "zoe@example.com", "name": "Zoe O'Hara"}
 
 
 class TestCustomerPage:
-    @pytest.mark.sample("pages")
+    @pytest.mark.extended
     @in_both_uis
     def test_lists_purchases_declines_and_refunds(
         self, acme: Shop, rival: Shop, reader: Reader
@@ -51,6 +51,7 @@ class TestCustomerPage:
         assert "<p>No money was taken.</p>" not in page
         assert "Being checked: 35.00 USD may have been taken" in page
 
+    @pytest.mark.extended
     def test_separates_unknown_and_pending_refunds(
         self, acme: Shop, stripe: SandboxControl, reader: Reader
     ) -> None:

@@ -55,6 +55,7 @@ def test_previews_then_erases_once_with_the_password(acme, ui_user):
     assert "names no customer" in user.see(path)
 
 
+@pytest.mark.extended
 def test_is_only_for_the_merchants_managers_and_finance(acme, rival):
     order_id = acme.bought(buyer=BUYER)
     customer, admin_path = f"/orders/{order_id}/customer", f"/admin/purchases/{order_id}/customer/"
@@ -70,6 +71,7 @@ def test_is_only_for_the_merchants_managers_and_finance(acme, rival):
     assert buyer_of(order_id) == BUYER
 
 
+@pytest.mark.extended
 def test_waives_only_the_obstacles_that_it_showed(acme):
     manager, first = member_of(acme, "manager"), acme.bought(buyer=BUYER, shipping_address=ADDRESS)
     path = f"/orders/{first}/erase-customer"

@@ -41,6 +41,7 @@ def test_a_form_names_the_missing_permission(acme, stripe, ui_user):
     assert "rak_refund_write" in page.partition("payment setup is not working")[2]
 
 
+@pytest.mark.extended
 def test_a_used_payment_method_is_not_a_decline(acme, stripe, reader):
     token, checkout = stripe.payment_method(acme.account), acme.checkout()
     acme.bought(token)

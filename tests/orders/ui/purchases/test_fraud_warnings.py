@@ -19,7 +19,7 @@ def warn(shop, stripe, order_id, kind="review"):
 
 
 class TestAFraudWarning:
-    @pytest.mark.sample("review")
+    @pytest.mark.extended
     @pytest.mark.parametrize("kind", ["review", "early_fraud_warning"])
     def test_replaces_the_advice_to_ship(self, acme, stripe, reader, kind):
         order_id = acme.bought()
@@ -49,6 +49,7 @@ class TestAFraudWarning:
         assert "Fraud warning cleared" in ui_user.session.see(ui_user.order(order_id))
         assert "Fraud warning" not in ui_user.session.see(ui_user.path(order_id, "capture"))
 
+    @pytest.mark.extended
     def test_must_be_acknowledged_even_on_a_ship_form_opened_earlier(self, acme, stripe, ui_user):
         order_id = acme.bought()
         form = ui_user.session.opens(ui_user.path(order_id, "ship"))
@@ -59,6 +60,7 @@ class TestAFraudWarning:
         assert "Fraud warning" in headline(form.send().text)[1]
         assert acme.order(order_id)["status"] == "shipped"
 
+    @pytest.mark.extended
     def test_keeps_an_order_out_of_a_batch_prepared_earlier(self, acme, stripe):
         order_id, manager = acme.bought(), member_of(acme, "manager")
         batch = manager.client.post("/orders/ship", {"lines": order_id})["Location"]

@@ -3,6 +3,8 @@
 from io import BytesIO
 from zipfile import ZipFile
 
+import pytest
+
 from orders.purchases.request_status import get_request_status
 from tests.orders.mails.conftest import mails as mails
 from tests.orders.mails.test_send import deliver
@@ -40,6 +42,7 @@ class TestAFreeOrder:
         assert acme.get(f"{{m}}/idempotency-keys/{key}").json()["order_id"] == order_id
         assert MESSAGE in get_request_status(key, merchant_id=acme.id).sentences
 
+    @pytest.mark.extended
     def test_passes_through_the_work_queues(self, stripe):
         shop = open_shop("manual", confirm="manual")
         order_id, manager = shop.bought(**FREE), member_of(shop, "manager")

@@ -70,6 +70,7 @@ def test_a_payment_resolved_as_not_charged_reads_not_paid(shop):
     assert shop.complete(checkout, new_key(), shop.token()).status == 200
 
 
+@pytest.mark.extended
 def test_the_risk_must_be_accepted_and_a_later_charge_is_caught(acme, stripe, held_at_stripe):
     checkout, path = held_at_stripe
     manager = member_of(acme, "manager")
@@ -104,6 +105,7 @@ def test_only_the_merchants_managers_can_resolve(acme, rival, held_at_stripe):
     assert purchase(acme, checkout)["status_detail"] == "being_checked"
 
 
+@pytest.mark.sample("same key")
 @pytest.mark.parametrize("suffix", ["", "_rolled2"], ids=["same key", "another key"])
 def test_a_shared_account_is_left_to_staff(acme, rival, held_at_stripe, suffix):
     checkout, path = held_at_stripe

@@ -2,6 +2,7 @@
 
 import re
 
+import pytest
 from django.utils import timezone
 
 from orders.clock import database_now
@@ -23,6 +24,7 @@ def history(shop, purchase_id):
     return [re.findall(r'<p class="(?:strong|small)">([^<]*)', item) for item in reversed(items)]
 
 
+@pytest.mark.extended
 def test_each_payment_attempt_shipment_and_refund_has_one_entry(acme):
     checkout = acme.checkout(**addressed({}))
     acme.complete(checkout, new_key(), "pm_card_chargeDeclined")
@@ -40,6 +42,7 @@ def test_each_payment_attempt_shipment_and_refund_has_one_entry(acme):
     ]
 
 
+@pytest.mark.extended
 def test_an_unknown_outcome_stays_visible_after_it_is_resolved(acme):
     checkout = acme.checkout()
     charge = acme.complete(checkout, new_key(), "pm_sandbox_drop_after").json()
@@ -50,6 +53,7 @@ def test_an_unknown_outcome_stays_visible_after_it_is_resolved(acme):
     assert history(acme, checkout) == [[*PAID, f"Earlier · {UNKNOWN} · Shopping assistant"]]
 
 
+@pytest.mark.extended
 def test_a_late_charge_does_not_replace_the_manual_resolution(acme, stripe):
     checkout, finance = acme.checkout(), staff_of("finance")
     charge = acme.complete(checkout, new_key(), "pm_sandbox_drop_after").json()
@@ -64,6 +68,7 @@ def test_a_late_charge_does_not_replace_the_manual_resolution(acme, stripe):
     assert late == ["Stripe reported an unexpected transaction"]
 
 
+@pytest.mark.extended
 def test_a_refund_that_fails_later_gets_another_entry(acme, stripe):
     order_id = acme.bought("pm_card_pendingRefund")
     refund = acme.order_action(order_id, "refund", {"amount": 500}).json()

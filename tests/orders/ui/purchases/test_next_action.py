@@ -2,6 +2,7 @@
 
 import re
 
+import pytest
 from django.utils import timezone
 
 from orders.models import Operation, Order, Store
@@ -22,6 +23,7 @@ def signals(page):
     return primary(page), head.count('class="notice'), "charged twice?" in page
 
 
+@pytest.mark.extended
 def test_follows_an_order_from_its_authorisation_to_a_dispute(acme, stripe):
     order_id, manager = acme.bought(capture="manual"), member_of(acme, "manager")
 
@@ -42,6 +44,7 @@ def test_follows_an_order_from_its_authorisation_to_a_dispute(acme, stripe):
     assert page() == (["Download evidence PDF"], 1, False)
 
 
+@pytest.mark.extended
 def test_an_open_request_comes_before_a_refund(acme):
     order_id = shipped_items(acme)
     requested(acme, order_id, 1)
@@ -52,6 +55,7 @@ def test_an_open_request_comes_before_a_refund(acme):
     assert "refunds now, without waiting for the items" in page
 
 
+@pytest.mark.extended
 def test_a_likely_duplicate_asks_for_an_email_to_the_customer(acme):
     buyer = {"email": "eva+shop?cc=x@example.com"}
     _, second = (acme.bought(buyer=buyer) for _ in range(2))
@@ -62,6 +66,7 @@ def test_a_likely_duplicate_asks_for_an_email_to_the_customer(acme):
     assert 'href="mailto:eva%2Bshop%3Fcc%3Dx@example.com"' in page
 
 
+@pytest.mark.extended
 def test_refund_is_not_suggested_while_another_may_have_paid(acme, stripe):
     manager, pending = member_of(acme, "manager"), shipped_items(acme, "pm_card_pendingRefund")
     failed, replaced = acme.bought(), acme.bought()
@@ -79,6 +84,7 @@ def test_refund_is_not_suggested_while_another_may_have_paid(acme, stripe):
     assert [primary(page) for page in pages] == [["Refund"], [], []]
 
 
+@pytest.mark.extended
 def test_a_missing_address_comes_before_shipping(acme):
     order_id = buy_items(acme)
     Order.objects.filter(id=order_id).update(shipping_address=None)
@@ -88,6 +94,7 @@ def test_a_missing_address_comes_before_shipping(acme):
     assert signals(page) == (["Edit shipping"], 1, False)
 
 
+@pytest.mark.extended
 def test_a_download_needs_no_parcel(acme):
     add_download(acme)
 
@@ -105,12 +112,14 @@ class TestADoubt:
 
         assert signals(page) == (["Check payment"], 1, True)
 
+    @pytest.mark.extended
     def test_is_shown_for_a_pending_refund(self, acme):
         order_id = shipped_items(acme, "pm_card_pendingRefund")
         acme.order_action(order_id, "refund", {"amount": 500})
 
         assert signals(member_of(acme, "viewer").see(f"/orders/{order_id}")) == ([], 0, True)
 
+    @pytest.mark.extended
     def test_is_shown_for_a_late_charge(self, acme):
         checkout = acme.checkout()
         acme.complete(checkout, new_key(), "pm_card_chargeDeclined")
@@ -131,6 +140,7 @@ class TestADoubt:
         )
 
 
+@pytest.mark.extended
 def test_comments_take_their_place_in_the_timeline(acme):
     order_id, manager = acme.bought(), member_of(acme, "manager")
     manager.do(comments_path(manager, acme.order(order_id)["checkout_session_id"]), text="Gift")

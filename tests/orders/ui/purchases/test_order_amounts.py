@@ -41,6 +41,7 @@ class TestAPartialCapture:
             assert acme.order(order_id)["amount_captured"] == 0
 
 
+@pytest.mark.extended
 def test_the_remainder_of_a_partly_lost_dispute_is_refunded(acme, stripe, ui_user):
     order_id = acme.bought(**priced(10_000))
     dispute = stripe.dispute(payment_of(acme, order_id), amount=3000, account=acme.account)
@@ -55,6 +56,7 @@ def test_the_remainder_of_a_partly_lost_dispute_is_refunded(acme, stripe, ui_use
     assert "70.00 USD has not reached the buyer" in purchase(acme, order_id)["status_message"]
 
 
+@pytest.mark.extended
 def test_the_largest_amount_is_found_captured_and_refunded(acme):
     order_id = acme.bought(currency="idr", capture="manual", **priced(MAX_AMOUNT))
     manager = member_of(acme, "manager")
@@ -66,6 +68,7 @@ def test_the_largest_amount_is_found_captured_and_refunded(acme):
     assert acme.order(order_id)["amount_refunded"] == MAX_AMOUNT - 1
 
 
+@pytest.mark.sample("google_pay-Visa ending in 4242, Google Pay")
 @pytest.mark.parametrize(
     ("method", "name"),
     [

@@ -3,6 +3,7 @@
 import re
 from zoneinfo import ZoneInfo
 
+import pytest
 from django.utils import timezone
 from django.utils.html import strip_tags
 
@@ -28,6 +29,7 @@ def refund(shop, order_id, *quantities, **fields):
     return shop.order_action(order_id, "refund", {"line_items": units(*quantities), **fields})
 
 
+@pytest.mark.extended
 def test_an_order_is_shown_by_its_number_with_its_items_first(acme):
     order_id, viewer = buy_items(acme), member_of(acme, "viewer")
 
@@ -63,6 +65,7 @@ def test_an_order_whose_items_are_all_refunded_leaves_the_queue(acme):
     assert is_listed(acme, order_id, "state=items_refunded")
 
 
+@pytest.mark.extended
 def test_a_pending_refund_is_not_shown_as_refunded(acme):
     order_id = buy_items(acme, "pm_card_pendingRefund")
     refund(acme, order_id, 1)
@@ -128,6 +131,7 @@ def test_the_status_and_history_follow_each_parcel_and_refund(acme):
     assert "Order shipped" not in history
 
 
+@pytest.mark.extended
 def test_an_order_leaves_the_queue_while_the_remainder_is_being_refunded(acme, stripe):
     order_id = buy_items(acme, "pm_card_pendingRefund")
     ship(acme, order_id, 3)

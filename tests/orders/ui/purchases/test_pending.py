@@ -27,6 +27,7 @@ TOP_UP = "Top up your Stripe balance"
 
 
 class TestAHandOff:
+    @pytest.mark.extended
     def test_reads_as_waiting_for_the_buyer(self, acme, reader):
         checkout, operation = hand_off(acme)
         deadline = Operation.objects.get(id=operation["id"]).action_expires_at
@@ -67,6 +68,7 @@ class TestAHandOff:
         )
 
 
+@pytest.mark.extended
 def test_a_processing_charge_waits_for_the_provider_for_a_day(acme):
     checkout = acme.checkout()
     operation = acme.complete(checkout, new_key(), "pm_sandbox_drop_after").json()
@@ -93,6 +95,7 @@ class TestAPendingRefund:
 
         assert "is pending at the payment provider" in page
 
+    @pytest.mark.extended
     def test_is_escalated_only_after_two_weeks(self, acme):
         operation = acme.order_action(acme.bought("pm_card_pendingRefund"), "refund").json()
         staff, path = staff_of("support"), f"/admin/orders/operation/?merchant={acme.id}&outcome="

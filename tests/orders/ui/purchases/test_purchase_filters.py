@@ -85,7 +85,7 @@ def test_filters_combine_and_the_export_has_the_same_purchases(
     assert len(csv_rows(viewer.client.get("/orders/export"))) == len(ORDERS.split())
 
 
-@pytest.mark.sample("0")
+@pytest.mark.extended
 @pytest.mark.parametrize("max_events", [0, 10])
 def test_the_refund_filter_uses_the_refund_date(
     stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch, max_events: int
@@ -123,6 +123,7 @@ def test_each_listed_state_is_in_one_group_and_has_its_own_label() -> None:
     assert not STATE_GROUPS.keys() & {*StatusFlag}
 
 
+@pytest.mark.extended
 def test_a_bookmark_adds_its_state_to_the_few_choices(acme: Shop) -> None:
     viewer, unknown = member_of(acme, "viewer"), acme.checkout(metadata={"merchant_order_id": "U"})
     acme.complete(unknown, new_key(), "pm_sandbox_drop_after")

@@ -81,6 +81,7 @@ class TestAWorkQueue:
             staff_path = f"/admin/purchases/?queue={queue.name}&merchant={acme.id}"
             assert set(names(support.see(staff_path))) == id_suffixes(waiting)
 
+    @pytest.mark.extended
     def test_is_counted_up_to_a_limit(self, acme, rival, stripe, manager, monkeypatch):
         monkeypatch.setattr(purchase_tabs, "MAX_COUNT", 2)
         for shop in (acme, acme, rival):
@@ -90,6 +91,7 @@ class TestAWorkQueue:
         staff_page = staff_of("support").see("/admin/purchases/")
         assert dict(TAB.findall(staff_page))["To ship"] == "2+"
 
+    @pytest.mark.extended
     def test_duplicates_queue_lists_and_exports_both_orders(
         self, acme: Shop, stripe: SandboxControl, manager: SignedInUser
     ) -> None:
@@ -171,6 +173,7 @@ class TestTheList:
 
         assert names(manager.see("/orders/")) == [order[-8:]]
 
+    @pytest.mark.extended
     def test_paginates_orders_and_declines_in_both_directions(
         self, acme: Shop, manager: SignedInUser
     ) -> None:
@@ -261,6 +264,7 @@ class TestAView:
         assert "No saved views" in manager.see("/orders/views")
 
 
+@pytest.mark.extended
 def test_a_number_looks_the_same_with_and_without_an_order(acme):
     buyer, viewer = {"name": "Zoe"}, member_of(acme, "viewer")
     acme.bought(buyer=buyer)

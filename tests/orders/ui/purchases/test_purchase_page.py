@@ -44,7 +44,7 @@ def charge_verdict(page: str) -> tuple[str, str, str]:
 
 
 class TestAPurchase:
-    @pytest.mark.sample("pages")
+    @pytest.mark.extended
     @in_both_uis
     def test_title_has_the_order_number_and_buyer(self, acme: Shop, reader: Reader) -> None:
         checkout = acme.checkout(
@@ -59,6 +59,7 @@ class TestAPurchase:
             assert "<p>Ship the order.</p>" in page
             assert ("Paid: 35.00 USD." in page) == reader.session.actor.startswith("staff:")
 
+    @pytest.mark.extended
     @in_back_office
     def test_decline_shows_the_reason_and_that_no_money_was_taken(
         self, acme: Shop, reader: Reader
@@ -86,6 +87,7 @@ class TestAPurchase:
         assert headline(reader.see(entry["order_id"]))[0].startswith("Declined: the card")
         reader.see("0" * 24, status=404)
 
+    @pytest.mark.extended
     @in_both_uis
     def test_of_unknown_outcome_may_have_been_paid(
         self, acme: Shop, stripe: SandboxControl, reader: Reader
@@ -101,6 +103,7 @@ class TestAPurchase:
         assert "No money was taken" not in page
         assert charge_verdict(page)[0] == "warn"
 
+    @pytest.mark.extended
     def test_unknown_refund_warns_against_shipping(
         self, acme: Shop, stripe: SandboxControl
     ) -> None:
@@ -114,6 +117,7 @@ class TestAPurchase:
         assert (primary(before), primary(page)) == (["Ship"], ["Check refund"])
         assert "Do not ship the order until the outcome is known." in page
 
+    @pytest.mark.extended
     def test_failed_refund_shows_the_reason_and_advice(
         self, acme: Shop, stripe: SandboxControl, reader: Reader
     ) -> None:
@@ -133,6 +137,7 @@ class TestAPurchase:
         )
         assert "<dt>Refunded" not in page
 
+    @pytest.mark.extended
     def test_pending_refund_shows_the_expected_delay(self, acme: Shop, reader: Reader) -> None:
         order_id = acme.bought("pm_card_pendingRefund")
         acme.order_action(order_id, "refund")
@@ -142,6 +147,7 @@ class TestAPurchase:
         assert headline(page)[0] == ("Refund pending: 35.00 USD. Banks usually take 5 to 10 days.")
         assert "outcome is unknown" not in page
 
+    @pytest.mark.extended
     @in_back_office
     def test_dispute_shows_the_response_deadline(
         self, acme: Shop, stripe: SandboxControl, reader: Reader
@@ -192,7 +198,7 @@ class TestAPurchase:
 
 
 class TestTheHistory:
-    @pytest.mark.sample("pages")
+    @pytest.mark.extended
     @in_both_uis
     def test_is_newest_first_with_technical_entries_separate(
         self, acme: Shop, stripe: SandboxControl, reader: Reader
@@ -213,6 +219,7 @@ class TestTheHistory:
 
 
 class TestDoubleChargeCheck:
+    @pytest.mark.extended
     @in_both_uis
     def test_links_to_a_likely_duplicate(self, acme: Shop, reader: Reader) -> None:
         order_id, other = (acme.bought(buyer=BUYER) for _ in range(2))
@@ -226,6 +233,7 @@ class TestDoubleChargeCheck:
         assert "same items and price" in page
         assert "all-clear" not in page
 
+    @pytest.mark.sample("admin")
     @in_both_uis
     def test_reports_two_payments_at_the_provider(
         self, acme: Shop, stripe: SandboxControl, reader: Reader
@@ -243,6 +251,7 @@ class TestDoubleChargeCheck:
         assert charge_verdict(page)[1].startswith("Yes. Charged more than once:")
         assert "charged once" not in page
 
+    @pytest.mark.extended
     @in_back_office
     def test_reports_one_charge_after_a_decline(self, acme: Shop, reader: Reader) -> None:
         checkout = acme.checkout(buyer=BUYER)

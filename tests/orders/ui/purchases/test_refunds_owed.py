@@ -32,6 +32,7 @@ def fail(shop, stripe, reference):
 
 
 class TestTheAmountOwed:
+    @pytest.mark.extended
     def test_is_that_of_a_failed_dashboard_refund(self, acme, stripe):
         order_id = acme.bought(**priced(10_000))
         dashboard_refund = acme.refund_in_dashboard(stripe, order_id, 1000)
@@ -41,6 +42,7 @@ class TestTheAmountOwed:
 
         assert_owes(acme, order_id, "10.00")
 
+    @pytest.mark.extended
     @pytest.mark.parametrize("card", ["pm_card_visa", "pm_card_pendingRefund"])
     def test_adds_up_separate_api_refunds(self, acme, stripe, card):
         order_id = acme.bought(card)
@@ -60,6 +62,7 @@ class TestTheAmountOwed:
         refund(acme, order_id, 7500)
         assert_owes(acme, order_id, None)
 
+    @pytest.mark.extended
     def test_stays_the_same_when_the_replacement_fails_too(self, acme, stripe):
         order_id = acme.bought()
 
@@ -76,6 +79,7 @@ class TestTheAmountOwed:
             assert acme.order_action(order_id, "refund", {"amount": 1000}, key=key).status == status
             assert_owes(acme, order_id, owed)
 
+    @pytest.mark.extended
     def test_adds_up_queued_refunds_that_were_not_sent(self, acme, stripe):
         order_id, prefer = acme.bought(), {"Prefer": "respond-async"}
         queued = [
@@ -89,6 +93,7 @@ class TestTheAmountOwed:
 
         assert_owes(acme, order_id, "15.00")
 
+    @pytest.mark.extended
     def test_points_to_a_refund_made_before_the_failure_was_known(self, acme, stripe):
         order_id = acme.bought()
         stripe.end_refund(refund(acme, order_id, 1000), "failed")
@@ -98,6 +103,7 @@ class TestTheAmountOwed:
 
         assert "other refunds (10.00 USD) replaced it" in purchase(acme, order_id)["status_advice"]
 
+    @pytest.mark.extended
     def test_is_covered_by_a_retry_that_arrived_during_the_failed_attempt(self, acme, stripe):
         order_id, key = acme.bought(), new_key()
         stripe.fault("rate_limited", account=acme.account, method="POST")
@@ -109,6 +115,7 @@ class TestTheAmountOwed:
 
         assert_owes(acme, order_id, None)
 
+    @pytest.mark.extended
     def test_is_covered_when_a_dashboard_failure_is_found_without_an_event(self, acme, stripe):
         order_id = acme.bought()
         stripe.end_refund(acme.refund_in_dashboard(stripe, order_id, 1000)["id"], "failed")

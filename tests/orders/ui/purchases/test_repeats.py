@@ -38,7 +38,7 @@ def dismiss_path(user: SignedInUser, *orders: Order) -> str:
 
 
 class TestALikelyDuplicate:
-    @pytest.mark.sample("manager")
+    @pytest.mark.extended
     @pytest.mark.parametrize("role", ["manager", "finance"])
     def test_stays_dismissed(self, acme: Shop, role: str) -> None:
         first, second = buy(acme), buy(acme)
@@ -97,6 +97,7 @@ class TestALikelyDuplicate:
         assert len(duplicates(acme)) == 1
 
 
+@pytest.mark.extended
 class TestBetweenScans:
     """A scan covers a week of orders. Between scans, cheaper queries keep the results current."""
 

@@ -30,6 +30,7 @@ def statuses(shop, *order_ids):
     return [shop.order(order_id)["status"] for order_id in order_ids]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("email", "address", "status"),
     [
@@ -60,6 +61,7 @@ def test_a_further_box_counts_and_a_voided_label_does_not(acme, manager):
     assert statuses(acme, ada, bob, cleo) == ["confirmed", "confirmed", "shipped"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("is_indexed", [False, True])
 def test_an_earlier_parcel_of_the_same_merchant_counts(acme, rival, manager, is_indexed):
     earlier, foreign = bought(acme, "ada@example.com"), bought(rival, "ada@example.com")

@@ -130,6 +130,7 @@ class TestABatch:
 
         assert [shipped_events(acme, order) for order in orders] == [1, 1, 1]
 
+    @pytest.mark.extended
     def test_reports_an_order_that_changed_after_the_preview(
         self, acme: Shop, stripe: SandboxControl, manager: SignedInUser
     ) -> None:
@@ -143,6 +144,7 @@ class TestABatch:
         assert "Not shipped" in page
         assert Order.objects.get(id=refunded).status == "refunded"
 
+    @pytest.mark.extended
     def test_skips_an_order_with_a_new_refund_request(
         self, acme: Shop, manager: SignedInUser
     ) -> None:
@@ -203,6 +205,7 @@ class TestImport:
         shipping = acme.order(order_id)["shipping"]
         assert shipping == {"carrier": "Österreich Post", "tracking_number": NUMBER}
 
+    @pytest.mark.extended
     def test_reads_a_workbook(self, acme: Shop, manager: SignedInUser) -> None:
         order_id = acme.bought(metadata={"merchant_order_id": "#1001"})
         rows = [["Order", "Carrier", "Tracking"], [1001, "DPD, Wien", (1234567890123, "0" * 14)]]
@@ -277,6 +280,7 @@ class TestImport:
         assert text in user.see(f"{path}?edit={batch.hex}")
 
 
+@pytest.mark.extended
 class TestLikelyDuplicates:
     def test_ship_only_when_selected(self, acme: Shop, manager: SignedInUser) -> None:
         first, second = (acme.bought(buyer={"email": "ada@example.com"}) for _ in range(2))

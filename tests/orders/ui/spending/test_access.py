@@ -72,6 +72,7 @@ def test_text_is_escaped_and_nothing_is_inline(acme, manager):
             assert "&lt;img src=x&gt;" in page, name
 
 
+@pytest.mark.extended
 def test_a_viewer_sees_every_page_and_cannot_act(acme):
     pages, viewer = urls(populate(acme)), member_of(acme, "viewer")
     before = audit_entries(acme)
@@ -120,6 +121,7 @@ class TestStaff:
         assert "Already submitted: 1" in staff.do(pages["revoke-mandate"])
         assert read_mandate(acme, ids["mandate_id"])["status"] == "revoked"
 
+    @pytest.mark.extended
     def test_never_widen_spending_even_as_superuser(self, acme):
         pages, staff = urls(populate(acme), "/admin/spending/{}/"), staff_of("finance")
         User.objects.filter(username=staff.username).update(is_superuser=True)
@@ -166,6 +168,7 @@ class TestLists:
         for query in ("older=%00", "merchant=%00"):
             manager.see(f"{BASE}/mandates?{query}", status=400)
 
+    @pytest.mark.extended
     def test_page_through_a_mandates_payments(self, acme, manager, monkeypatch):
         monkeypatch.setattr(lists, "PAGE_SIZE", 1)
         mandate = new_mandate(acme)

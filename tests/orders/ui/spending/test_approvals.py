@@ -122,6 +122,7 @@ class TestRequest:
 
 
 class TestDecision:
+    @pytest.mark.extended
     def test_lets_the_api_key_send_the_request(self, acme, manager):
         manager.send("/orders/settings/confirmations", {"confirmations": "required"})
         assert post_mandate(acme).json()["code"] == "confirmation_required"

@@ -14,6 +14,7 @@ CREATE = f"{BASE}/cards/create"
 
 
 class TestCreate:
+    @pytest.mark.extended
     def test_issues_one_active_card(self, acme, manager):
         mandate, cardholder = new_mandate(acme), issuing_of(acme).create_cardholder()
         form = manager.opens(CREATE, mandate=mandate, cardholder=f" {cardholder} ")
@@ -78,6 +79,7 @@ class TestChange:
         changes = re.findall(r"(\w+) \d+ \w+ \d{4}, \S+ Done", section(page, "changes"))
         assert changes == ["Closure", "Unfreeze", "Freeze", "Activation", "issue"]
 
+    @pytest.mark.extended
     def test_says_that_an_unconfirmed_freeze_is_in_force(self, acme, manager):
         card = new_card(acme)
         card.issuing.fault("drop_before", method="POST", path="/v1/issuing/cards*")

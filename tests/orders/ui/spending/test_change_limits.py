@@ -1,5 +1,7 @@
 """Changing a mandate's limits on the merchant's pages."""
 
+import pytest
+
 from tests.orders.ui.spending.pages import BASE, text
 from tests.support.spending.confirmations import approved
 from tests.support.spending.mandates import new_mandate, read_mandate, set_limits
@@ -42,6 +44,7 @@ def test_a_stale_form_does_not_undo_another_change(acme, manager):
     assert limits() == [8000, 2000, 500]
 
 
+@pytest.mark.extended
 def test_a_stale_replacement_does_not_undo_a_change(acme, manager):
     mandate = new_mandate(acme, max_total=10000)
     form = manager.opens(f"{BASE}/mandates/{mandate}/replace", agent="default", currency="usd")

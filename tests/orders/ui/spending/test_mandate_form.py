@@ -95,6 +95,7 @@ class TestCreate:
 
         assert [mandate["max_total"] for mandate in mandates(acme)] == [amount]
 
+    @pytest.mark.extended
     @pytest.mark.parametrize(
         ("entered", "label"),
         [({"max_per_day": "1.000"}, "with 1,000.00 USD per day"), ({}, "without an amount limit")],
@@ -209,6 +210,7 @@ class TestReplace:
         assert "replaced while this form was open" in second.send().text
         assert [mandate["status"] for mandate in mandates(acme)] == ["active", "revoked"]
 
+    @pytest.mark.extended
     def test_leaves_the_old_mandate_if_the_terms_are_wrong(self, acme, stripe, manager):
         old = new_mandate(acme)
         form = form_of(manager, f"{BASE}/mandates/{old}/replace", expires_at="2020-01-01T00:00")

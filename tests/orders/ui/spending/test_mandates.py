@@ -18,6 +18,7 @@ pytestmark = pytest.mark.usefixtures("stripe")
 
 
 class TestPage:
+    @pytest.mark.extended
     def test_shows_each_limit_and_links_each_payment(self, acme, manager):
         payee = new_payee(acme, max_total=20000, max_per_day=15000, max_purchases=9)
         card = new_card(acme, payee.mandate)
@@ -169,6 +170,7 @@ class TestResume:
         assert "status has changed since" in replay
         assert purchase(acme, mandate).status == 200
 
+    @pytest.mark.extended
     def test_fails_if_the_mandate_was_revoked_meanwhile(self, acme, manager):
         mandate = new_mandate(acme)
         change_mandate(acme, mandate, "suspend")

@@ -71,6 +71,7 @@ def test_without_sign_in_a_guest_is_sent_to_the_shop(acme):
         assert "sign_in" not in advice
 
 
+@pytest.mark.extended
 def test_other_shops_emails_and_accounts_and_erased_orders_stay_hidden(acme, rival, assistant):
     open_to_guests(acme)
     buyer, bo = {"email": EMAIL.upper()}, Assistant.of(acme, "bo@example.com")
@@ -90,6 +91,7 @@ def test_other_shops_emails_and_accounts_and_erased_orders_stay_hidden(acme, riv
     assert own.encode() not in assistant.send("list_orders").content
 
 
+@pytest.mark.extended
 def test_a_strangers_order_approves_nothing(acme, assistant):
     assistant.grant()
     address = ADDRESS | {"line1": "9 Other Road"}

@@ -67,6 +67,7 @@ class TestSigningIn:
         assert code not in stored
         assert code.replace(" ", "") not in stored
 
+    @pytest.mark.extended
     def test_returns_to_an_order_that_one_tap_approves(self, acme, assistant):
         def submit(**fields):
             tab.submit(form_token=re.search(r'"form_token" value="(.*?)"', tab.text)[1], **fields)
@@ -82,6 +83,7 @@ class TestSigningIn:
         assert "Order confirmed" in tab.go(tab.pay()["url"])
         assert [order["amount_total"] for order in acme.orders()] == [3000, 1500]
 
+    @pytest.mark.extended
     def test_finds_one_account_for_each_spelling_of_a_domain(self, acme):
         for email in ("Jo@Straße.de", "jo@xn--strae-oqa.de"):
             jo = request_from(acme, "192.0.2.1", email)
@@ -108,6 +110,7 @@ class TestSigningIn:
             ada.go(f"{ada.home}/sign-in?next={path.replace(chr(9), '%09')}")
             assert f'href="{ada.home}">Continue as {EMAIL}' in ada.response.text
 
+    @pytest.mark.extended
     def test_lets_a_buyer_switch_to_another_email(self, acme):
         ada = BuyerBrowser(acme)
         ada.sign_in()
@@ -163,6 +166,7 @@ class TestACode:
             prune(actor="system:test", now=timezone.now())
             assert SignInCode.objects.filter(merchant=acme.id).count() == remaining
 
+    @pytest.mark.extended
     def test_works_only_in_its_browser_for_its_merchant_and_email(self, acme, rival):
         ada = request_from(acme, "192.0.2.1")
         [code] = mailed_codes(acme)

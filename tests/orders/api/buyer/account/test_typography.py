@@ -73,6 +73,7 @@ def documents(shop, assistant, language):
     return {name: re.sub(r"https?://\S+", "URL", text) for name, text in texts.items()}
 
 
+@pytest.mark.sample("nl-True")
 @pytest.mark.parametrize(
     ("language", "is_included"), [*((language, True) for language in LANGUAGES), ("fr", False)]
 )
