@@ -27,7 +27,7 @@ from tests.support.runner.timeouts import TEST_TIMEOUT
 from tests.support.shops.shop import new_key, open_shop
 from tests.wheel.installations import BARE_ENVIRONMENT, commit_working_tree, pip, run
 
-pytestmark = [pytest.mark.system, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.extended, pytest.mark.timeout(900)]
 
 HANDLERS = ("stripe", "paypal", "adyen", "braintree", "shop_pay")
 PURCHASES, KILL_AFTER, MAX_ROUNDS = 200, (30, 60), 10
@@ -177,7 +177,6 @@ class Trial:
                 )
 
 
-@pytest.mark.extended
 def test_moves_each_amount_once(python, stripe, database, tmp_path):
     shop = open_shop("acme", handlers=HANDLERS)
     timeouts = {"SARVEX_PROVIDER_TIMEOUT": "6", "SARVEX_DUPLICATE_WAIT": "1"}

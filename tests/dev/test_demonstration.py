@@ -89,6 +89,7 @@ def submit_form(url, **fields):
 
 @pytest.mark.timeout(900)
 class TestDemonstration:
+    @pytest.mark.extended
     def test_shows_one_charge_and_completes_an_interrupted_start(self, home, migrated):
         copy_home(migrated, home)  # tests/wheel starts in an empty home
         first = RunningStack(home).await_ready()

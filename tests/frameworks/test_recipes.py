@@ -53,6 +53,7 @@ def test_retries_a_dropped_connection(program, proxy, assert_paid_once):
     assert_paid_once(program.run(VISA))
 
 
+@pytest.mark.sample("openai")
 def test_a_rerun_after_a_crash_pays_once(program, proxy, model, acme, stripe, assert_paid_once):
     proxy.faults["complete_checkout"] = [program.kill]
     assert program.run(VISA).returncode == -signal.SIGKILL

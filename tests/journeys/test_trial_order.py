@@ -18,7 +18,7 @@ from tests.support.deployment.processes import LONG_DATABASE_WAITS, web_process
 from tests.support.shops.shop import Shop
 from tests.support.shops.users import member_of
 
-pytestmark = pytest.mark.system
+pytestmark = pytest.mark.extended
 
 PUBLIC_URL = "https://sarvex.example.com"
 COUNT_FORMS = """addEventListener("click", ({target}) => {

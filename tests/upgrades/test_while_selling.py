@@ -178,10 +178,9 @@ def host(installed, stripe, tmp_path):
         broker.flushdb()
 
 
+@pytest.mark.extended
 @only_releases(lambda release: release == RELEASES[-1])
-@pytest.mark.parametrize(
-    "procedure", [WithSystemd, pytest.param(WithoutSystemd, marks=pytest.mark.extended)]
-)
+@pytest.mark.parametrize("procedure", [WithSystemd, WithoutSystemd])
 def test_no_request_fails(
     release, procedure, installed, installation_of, current_version, stripe, host
 ):
