@@ -369,9 +369,8 @@ class TestAccounts:
 
         account = other.get(f"/account/{acme.id}").text
 
-        assert order.name not in account
-        assert ADDRESS["line1"] not in account
-        assert not re.search(r"\b4242\b", account)  # the form's random token may contain them
+        account = re.sub(r'name="form_token" value="\w+"', "", account)  # random, so it may match
+        assert not any(text in account for text in (order.name, "4242", ADDRESS["line1"]))
         assert EMAIL not in other.get(link).text
         assert order.name in owner.get(f"/account/{acme.id}").text
 

@@ -114,7 +114,7 @@ class TestTheAccountPage:
         sync_consents()
         ada.response = paused
         assert "already ended" in ada.submit("Resume budget")
-        assert not re.search(r"\b4242\b", ada.text)
+        assert "4242" not in ada.text
         assert Mandate.objects.get(id=budget.id).status == "revoked"
 
         page = double_click(ada, "Disconnect")
