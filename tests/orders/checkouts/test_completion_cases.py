@@ -85,7 +85,13 @@ def read_before_the_upgrade(agent):
 
 
 class TestChangedTotal:
-    @pytest.mark.sample("rest-read_before_the_upgrade")
+    @pytest.mark.sample(
+        "rest-created",
+        "rest-read",
+        "rest-was_declined",
+        "rest-read_before_the_upgrade",
+        "mcp-read_with_order_number",
+    )
     @pytest.mark.parametrize(
         "set_up", [created, read, read_with_order_number, was_declined, read_before_the_upgrade]
     )
@@ -100,7 +106,6 @@ class TestChangedTotal:
         total = {"expected_amount_total": 7500} if agent.has_fields else {}
         assert (agent.complete(checkout_id, **total).code, charges(acme)) == ("paid", [7500])
 
-    @pytest.mark.sample("rest")
     def test_is_charged_after_the_agent_reads_it(self, acme, agent):
         checkout_id = agent.open()
         set_quantity(acme, checkout_id)
@@ -108,14 +113,12 @@ class TestChangedTotal:
 
         assert (agent.complete(checkout_id).code, charges(acme)) == ("paid", [7500])
 
-    @pytest.mark.sample("acp")
     def test_is_charged_if_the_agent_never_saw_one(self, acme, agent):
         checkout_id = merchant_cart(acme)
         set_quantity(acme, checkout_id)
 
         assert (agent.complete(checkout_id).code, charges(acme)) == ("paid", [7500])
 
-    @pytest.mark.sample("rest")
     def test_is_not_charged_because_another_agent_read_it(self, acme, agent, other):
         checkout_id = read(agent)
         set_quantity(acme, checkout_id)
@@ -123,7 +126,6 @@ class TestChangedTotal:
 
         assert (agent.complete(checkout_id).code, charges(acme)) == ("amount_changed", [])
 
-    @pytest.mark.sample("acp", "ucp")
     def test_of_zero_creates_no_order_unseen(self, acme, agent):
         DiscountCode.objects.create(merchant_id=acme.id, code="FREE", percent_off=100)
         checkout_id = agent.open()
@@ -143,7 +145,6 @@ class TestChangedTotal:
             "amount_changed" if agent.fills_terms else "paid"
         )
 
-    @pytest.mark.sample("rest")
     def test_does_not_change_a_replay(self, acme, agent):
         checkout_id = agent.open()
         agent.complete(checkout_id, DECLINED, key="k")
@@ -258,7 +259,6 @@ class TestRequiredMandate:
         assert agent.complete(checkout_id).code == "mandate_required"
         assert agent.complete(checkout_id, header=new).code == "paid"
 
-    @pytest.mark.sample("acp")
     def test_is_not_the_earlier_one_after_a_reused_key_named_another(self, acme, agent):
         old, new, checkout_id = new_mandate(acme), new_mandate(acme), acme.checkout()
         agent.complete(checkout_id, DECLINED, key="k", header=old)
@@ -268,7 +268,6 @@ class TestRequiredMandate:
 
         assert spent_and_held(acme, old) == (0, 0)
 
-    @pytest.mark.sample("pm_sandbox_drop_after-mandate_required-ucp")
     @only(lambda entry_point: entry_point.fills_terms)
     @pytest.mark.parametrize(
         ("token", "code"), [("pm_card_visa", "paid"), ("pm_sandbox_drop_after", "mandate_required")]
@@ -309,7 +308,6 @@ class TestApproval:
         assert (complete().code, complete().code, charges(acme)) == ("paid", "paid", [1500])
         assert [intent["status"] for intent in intents(acme)] == ["used"]
 
-    @pytest.mark.sample("acp")
     @only(lambda entry_point: entry_point.fills_terms)
     def test_keeps_the_default_mandate(self, acme, agent):
         mandate, checkout_id = new_mandate(acme, approval_above=0, enforce=True), agent.open()
@@ -334,7 +332,6 @@ class TestApproval:
 
 
 class TestAnotherAgent:
-    @pytest.mark.sample("rest")
     def test_cannot_reach_an_agents_cart(self, acme, agent, other):
         checkout_id = agent.open()
         change_cart(acme, checkout_id, role="merchant", buyer={"name": "Ada"})
@@ -345,7 +342,6 @@ class TestAnotherAgent:
         assert (agent.read(checkout_id).code, agent.complete(checkout_id).code) == ("ok", "paid")
         assert other.complete(checkout_id).code == "not_found"
 
-    @pytest.mark.sample("ucp")
     def test_can_reach_a_merchants_cart(self, acme, agent, other):
         checkout_id, changed = read(agent), merchant_cart(acme)
         for quantity in (2, 3):

@@ -66,7 +66,6 @@ def test_an_operation_reports_its_reference_amount_and_currency(provider, kind):
     assert provider.times(kind) == 1
 
 
-@pytest.mark.extended("adyen-capture", "adyen-charge", "adyen-refund", "adyen-void")
 @each_kind
 def test_only_an_asynchronous_operation_is_pending_until_its_webhook(provider, kind):
     call = HandlerCall(provider, kind)
@@ -84,7 +83,6 @@ def test_only_an_asynchronous_operation_is_pending_until_its_webhook(provider, k
     assert call.look_up(sent.reference).result is Result.SUCCEEDED
 
 
-@pytest.mark.extended("adyen-capture", "adyen-charge", "adyen-refund", "adyen-void")
 @each_kind
 def test_an_operation_happens_once_under_one_key(provider, kind):
     handler = provider.handler
@@ -129,18 +127,6 @@ def test_a_failure_is_unknown_unless_proven_unsent_and_is_then_looked_up(provide
         assert_not_found(call, looked_up)
 
 
-@pytest.mark.sample(
-    "braintree-charge",
-    "braintree-refund",
-    "braintree-void",
-    "paypal-capture",
-    "paypal-charge",
-    "paypal-refund",
-    "paypal-void",
-    "stripe-charge",
-    "stripe-refund",
-    "stripe-void",
-)
 @each_kind
 def test_a_late_request_is_found_once_it_has_arrived(provider, kind):
     call = HandlerCall(provider, kind)
@@ -157,7 +143,6 @@ def test_a_late_request_is_found_once_it_has_arrived(provider, kind):
     assert provider.times(kind) == 1
 
 
-@pytest.mark.extended("adyen-capture", "adyen-refund", "adyen-void")
 @each_kind
 def test_an_operation_is_not_sent_after_its_deadline(provider, kind):
     call = HandlerCall(provider, kind)

@@ -69,7 +69,6 @@ class TestACharge:
             assert (outcome.amount, outcome.captured_amount) == (3500, 0)
         assert [payment.status for payment in provider.simulator.payments()] == ["authorized"]
 
-    @pytest.mark.extended("adyen-charge", "adyen-refund")
     @pytest.mark.parametrize("kind", ["charge", "refund"])
     def test_look_up_by_reference_finds_a_charge_or_refund(self, provider, kind):
         call = HandlerCall(provider, kind)
@@ -92,7 +91,6 @@ class TestACharge:
 
         assert (looked_up.result, looked_up.code) == (Result.UNKNOWN, OTHER_PAYMENT)
 
-    @pytest.mark.extended("adyen-charge", "adyen-refund")
     @pytest.mark.parametrize("kind", ["charge", "refund"])
     def test_look_up_by_a_nonexistent_reference_is_unknown(self, provider, kind):
         call = HandlerCall(provider, kind)
@@ -113,7 +111,6 @@ class TestACharge:
 
 
 class TestACapture:
-    @pytest.mark.extended("adyen")
     def test_partial_capture_releases_the_rest(self, provider):
         call = HandlerCall(provider, "capture", amount=2000)
 
@@ -136,7 +133,6 @@ class TestACapture:
         assert (again.result, again.captured_amount) == (Result.SUCCEEDED, 3500)
         assert [payment.captured for payment in provider.simulator.payments()] == [3500]
 
-    @pytest.mark.extended("adyen-void")
     @pytest.mark.parametrize("cause", ["void", "expiry"])
     def test_is_declined_after_a_void_or_expiry(self, provider, cause):
         call = HandlerCall(provider, "capture")
@@ -153,7 +149,6 @@ class TestACapture:
 
 
 class TestAVoid:
-    @pytest.mark.extended("adyen")
     def test_succeeds_if_already_voided(self, provider):
         first = HandlerCall(provider, "void")
         first.run()
@@ -174,7 +169,6 @@ class TestAVoid:
 
 
 class TestARefund:
-    @pytest.mark.extended("adyen", "paypal", "shop_pay")
     def test_supports_several_partial_refunds(self, provider):
         payment = paid(provider)
 
@@ -203,7 +197,6 @@ class TestARefund:
         assert outcome.result is Result.SUCCEEDED
         assert provider.simulator.summary().amount_refunded == 1000
 
-    @pytest.mark.extended("adyen")
     def test_is_declined_above_the_refundable_amount(self, provider):
         first = HandlerCall(provider, "refund", amount=3000)
         first.run()
@@ -215,7 +208,6 @@ class TestARefund:
         assert (excessive.result, again.result) == (Result.DECLINED, Result.DECLINED)
         assert provider.times("refund") == 2
 
-    @pytest.mark.extended("adyen")
     def test_rejected_duplicate_returns_the_original_success(self, provider):
         call = HandlerCall(provider, "refund")
         first = call.run()
@@ -227,7 +219,6 @@ class TestARefund:
         assert (again.result, again.reference) == (Result.SUCCEEDED, first.reference)
         assert provider.times("refund") == 1
 
-    @pytest.mark.extended("adyen-False", "adyen-True", "braintree_with_keys-True")
     @pytest.mark.parametrize("succeeded", [True, False])
     def test_is_pending_until_the_bank_has_decided(self, provider, succeeded):
         call = HandlerCall(provider, "refund", payment=paid_with_slow_refunds(provider))

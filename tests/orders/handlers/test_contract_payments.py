@@ -57,7 +57,6 @@ class TestAPayment:
         }
         assert refund.reference in {reversal.reference for reversal in snapshot.reversals}
 
-    @pytest.mark.sample("braintree", "braintree_with_keys", "shop_pay", "stripe")
     def test_is_read_as_authorised_captured_or_voided(self, provider):
         def state(payment):
             snapshot = provider.read(payment)
@@ -71,7 +70,6 @@ class TestAPayment:
         assert state(held.payment) == ("captured", 3500)
         assert state(voided.payment) == ("voided", 0)
 
-    @pytest.mark.extended("adyen", "shop_pay")
     def test_shows_the_state_of_a_dispute(self, provider):
         with_inquiry, lost, won = paid(provider), paid(provider), paid(provider)
         provider.simulator.dispute(with_inquiry, inquiry=True)
@@ -95,9 +93,6 @@ class TestAPayment:
         assert statuses(provider, call.payment) == ["failed"]
         assert provider.read(call.payment).refunded_amount == 0
 
-    @pytest.mark.extended(
-        "adyen-dropped_before", "adyen-rate_limited", "adyen-refused", "adyen-unreadable"
-    )
     @pytest.mark.parametrize("failure", ["refused", "rate_limited", "dropped_before", "unreadable"])
     def test_is_none_if_a_request_for_it_fails(self, provider, failure):
         payment = paid(provider)
@@ -128,7 +123,6 @@ class TestPaymentLists:
         assert created[refunded].refunded_amount == 500
         assert list(handler.payments_made(*before)) == []
 
-    @pytest.mark.sample("braintree", "braintree_with_keys", "paypal", "shop_pay", "stripe")
     def test_are_complete_up_to_listed_until(self, provider):
         started = datetime.now(UTC)
         payment = paid(provider)
