@@ -13,12 +13,11 @@ from pathlib import Path
 
 import pytest
 
-from sarvex.dev.bench import release
 from sarvex.dev.bench.load import Result
 from sarvex.dev.bench.page_requests import MERCHANT_PAGES, STAFF_PAGES
 from sarvex.dev.bench.phases import Figures
 from sarvex.dev.bench.targets import targets
-from sarvex.dev.bench.whole_stack import AGENT, MERCHANT, RELEASE, Cost, Latency, Measurements
+from sarvex.dev.bench.whole_stack import AGENT, MERCHANT, Cost, Latency, Measurements
 from sarvex.dev.servers import CHECKOUT
 
 ROWS = ["naive view", "fresh keys", "replays, warm", "replays, cold"]
@@ -27,12 +26,11 @@ IDEMKIT = "naive + idemkit"
 ROW = r"^(\w[\w +,]*?) +[\d.]+ +\d+ +[\d.]+ +[\d.]+ +(\d+)(?: +[\d.]+){6}$"
 NOT_INSTALLED = r"^naive \+ idemkit +not installed: \.venv/bin/pip install -r (\S+)$"
 HEADLINE = (
-    "CPU, agent's purchase / 490129ab",
     "CPU, agent's purchase / merchant-priced purchase",
     "background's share of a merchant-priced purchase",
     "journal's share of an agent's purchase",
     "new purchases / idemkit",
-    r"added to 300 ms, agent's purchase at \d+/s, p50 and p99",
+    r"added to 300 ms, agent's purchase at \d+/s, worst round's p99",
     r"idle memory \(PSS\), web and background",
 )
 LINES = (
@@ -42,7 +40,7 @@ LINES = (
         rf"^{target}  +[+-]?\d.*  (met|missed)$"
         for target in (
             "warm replays / naive view",
-            r"added to 300 ms, merchant-priced purchase at \d+/s, p50 and p99",
+            r"added to 300 ms, merchant-priced purchase at \d+/s, worst round's p99",
             "others' p99 beside 50 duplicates / alone",
             "rate beside 10 / beside 100",
             *(
@@ -118,13 +116,12 @@ class TestTargets:
     @pytest.mark.parametrize(
         ("rounds_ms", "errors", "measured", "verdict"),
         [
-            ([(303, 330), (309, 354), (900, 900)], 0, "3.0% (9 ms) and 18.0% (54 ms)", "met"),
-            ([(318, 330)], 0, "6.0% (18 ms) and 10.0% (30 ms)", "missed"),
-            ([(303, 363)], 0, "1.0% (3 ms) and 21.0% (63 ms)", "missed"),
-            ([(303, 330)], 3, "1.0% (3 ms) and 10.0% (30 ms)", "missed (3 errors)"),
+            ([(303, 330), (309, 354), (312, 340)], 0, "18.0% (54 ms; p50 9 ms)", "met"),
+            ([(303, 330), (309, 354), (900, 900)], 0, "200.0% (600 ms; p50 9 ms)", "missed"),
+            ([(303, 330)], 3, "10.0% (30 ms; p50 3 ms)", "missed (3 errors)"),
         ],
     )
-    def test_use_the_median_round_for_both_latencies(self, rounds_ms, errors, measured, verdict):
+    def test_judge_latency_by_the_worst_round(self, rounds_ms, errors, measured, verdict):
         latency = Latency(40, [completions(p50, p50, p99) for p50, p99 in rounds_ms], errors)
         purchases = Measurements(COSTS, {AGENT: latency, MERCHANT: latency})
 
@@ -133,29 +130,16 @@ class TestTargets:
         assert [(row.measured, row.verdict) for row in rows] == [(measured, verdict)] * 2
 
     def test_compare_the_whole_stacks_cpu_and_are_missed_with_errors(self):
-        costs = COSTS | {RELEASE: cost(web_ms=40, background_ms=20, errors=2)}
+        costs = COSTS | {AGENT: cost(web_ms=20, background_ms=4, errors=2)}
+        purchases = Measurements(costs, {}, {"web": 200, "background": 201})
 
-        rows = targets(
-            Figures(
-                purchases=Measurements(costs, {}, {"web": 200, "background": 251}, {"web": 857})
-            )
-        )
+        rows = targets(Figures(purchases=purchases))
 
         assert [(row.measured, row.verdict) for row in rows] == [
-            ("0.40 (24.0 ms against 60.0 ms)", "missed (2 errors)"),
-            ("1.20 (24.0 ms against 20.0 ms)", "met"),
+            ("1.20 (24.0 ms against 20.0 ms)", "missed (2 errors)"),
             ("20.0% (4.0 ms of 20.0 ms)", "missed"),
-            ("451 MiB (490129ab: 857 MiB)", "missed"),
+            ("401 MiB", "missed"),
         ]
-
-    def test_report_unmeasured_targets_without_the_git_history(self, tmp_path, monkeypatch):
-        monkeypatch.setenv("GIT_DIR", str(tmp_path / "none"))
-        figures = Figures(purchases=Measurements(COSTS, {}, {"web": 400}))
-
-        rows = [row for row in targets(figures) if "490129ab not measured" in row.measured]
-
-        assert release.unpack(tmp_path) is None
-        assert [row.verdict for row in rows] == ["-", "met"]
 
 
 # Many processes start, one after the other, beside other tests: no time is asserted.

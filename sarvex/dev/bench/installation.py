@@ -4,12 +4,15 @@ from __future__ import annotations
 
 import secrets
 import time
-from collections.abc import Iterator, Sequence
+from collections import Counter
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 
+import urllib3
 from celery import Celery
 from kombu import pools
+from prometheus_client.parser import text_string_to_metric_families
 
 from sarvex.dev import ports
 from sarvex.dev.bench.goods import Workloads
@@ -27,12 +30,14 @@ MAKE_DUE = """
 UPDATE idempotency_outboxevent SET due_at = now()
 WHERE delivered_at IS NULL AND attempts = 0 AND due_at > now()
 """
-UNBOOKED = "orders_unbookedorder"
+UNBOOKED = "SELECT FROM orders_unbookedorder"
 # Each query returns a row until its backlog is empty.
 BACKLOGS = {
     "the outbox": "SELECT FROM idempotency_outboxevent"
     " WHERE delivered_at IS NULL AND parked_at IS NULL ORDER BY due_at LIMIT 1",
     "search indexing": "SELECT FROM orders_order WHERE search IS NULL"
+    " ORDER BY created_at DESC LIMIT 1",
+    "indexing open checkouts": "SELECT FROM orders_checkoutsession WHERE search = ''::tsvector"
     " ORDER BY created_at DESC LIMIT 1",
     "audit sealing": "SELECT WHERE (SELECT max(id) FROM audit_mutationattempt)"
     " > (SELECT coalesce(max(last_id), 0) FROM audit_link)",
@@ -46,14 +51,14 @@ class Installation:
     stack: Stack
     goods: Workloads
     web: Server
-    background: list[Process]
+    background: Process
     inbox: Inbox
 
     def cpu(self) -> dict[str, float]:
         """Return the CPU seconds of each part, without the benchmark's own queries."""
         seconds = {
             "web": self.web.cpu(),
-            BACKGROUND: sum(process.cpu() for process in self.background),
+            BACKGROUND: self.background.cpu(),
             **{name: process.cpu() for name, process in self.stack.processes.items()},
         }
         seconds["PostgreSQL"] -= Process(self.goods.database.info.backend_pid).cpu()
@@ -61,8 +66,19 @@ class Installation:
 
     def pss_mib(self) -> dict[str, float]:
         """Return the memory of Sarvex's processes. A shared page counts once in all."""
-        background = sum(process.pss() for process in self.background)
-        return {"web": self.web.pss() / MIB, BACKGROUND: background / MIB}
+        return {"web": self.web.pss() / MIB, BACKGROUND: self.background.pss() / MIB}
+
+    def locking_paths(self) -> Counter[str]:
+        """Count the accepts and settles so far that took locks, by phase and reason."""
+        text = urllib3.request("GET", f"{self.web.url}/metrics").data.decode()
+        return Counter(
+            {
+                "{phase}: {reason}".format_map(sample.labels): int(sample.value)
+                for family in text_string_to_metric_families(text)
+                for sample in family.samples
+                if sample.name == "sarvex_locking_path_total"
+            }
+        )
 
     def drain(self) -> None:
         """Wait for the purchases' background work, including their emails."""
@@ -70,12 +86,9 @@ class Installation:
         self._run("audit.seal_trail", until_empty=BACKLOGS)
 
     def book(self) -> int:
-        """Write the journal, and return for how many orders. The release has none."""
-        database = self.goods.database
-        if not database.execute("SELECT FROM pg_class WHERE relname = %s", [UNBOOKED]).rowcount:
-            return 0
-        count = database.execute(query := f"SELECT FROM {UNBOOKED}").rowcount
-        self._run("orders.book_orders", until_empty={"the journal": query})
+        """Write the journal, and return for how many orders."""
+        count = self.goods.database.execute(UNBOOKED).rowcount
+        self._run("orders.book_orders", until_empty={"the journal": UNBOOKED})
         return count
 
     def _run(self, task: str, *, until_empty: dict[str, str]) -> None:
@@ -91,16 +104,14 @@ class Installation:
 
 
 @contextmanager
-def running(stack: Stack, services: Sequence[str] = (BACKGROUND,)) -> Iterator[Installation]:
-    """Run `web` and these services with their default settings, on a copy of the database."""
+def running(stack: Stack) -> Iterator[Installation]:
+    """Run `web` and `background` with their default settings, on a copy of the database."""
     with stack.copy("purchases") as copy, ExitStack() as started:
         inbox = started.enter_context(mail_server(ports.port_for(stack.home, "mail")))
         copy.environment.update(inbox.settings)
         web = started.enter_context(copy.running("web-purchases", "web"))
-        background: list[Process] = [
-            started.enter_context(copy.running(name, name)) for name in services
-        ]
-        # The id also names its account at the sandbox, which all installations share.
+        background = started.enter_context(copy.running(BACKGROUND, BACKGROUND))
+        # The id also names its account at the sandbox, which other measurements share.
         goods = Workloads(copy, f"bench-{secrets.token_hex(3)}")
         started.enter_context(goods.database)
         web.wait("/readyz")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import random
 import re
 import secrets
 from abc import ABC, abstractmethod
@@ -18,6 +19,13 @@ from sarvex.dev.errors import DevError
 
 AGENT = "shopper"
 SKU, QUANTITY, PRICE, SHIPPING, STOCK = "TEE-M", 2, 1500, 500, 1_000_000
+ADDRESS = {
+    "line1": "1 Mill Lane",
+    "city": "Portland",
+    "state": "OR",
+    "postal_code": "97204",
+    "country": "US",
+}
 CHECKOUT_ID = re.compile(rb'"(cs_[0-9a-f]{32})"')
 ORDERS = "SELECT count(*) FROM orders_order WHERE merchant_id = %s AND buyer ->> 'email' LIKE %s"
 COUNTED = """
@@ -27,25 +35,35 @@ SELECT (SELECT stock FROM orders_product WHERE merchant_id = %s AND sku = %s),
 
 
 class Purchases(ABC):
-    """One kind of purchase at one installation. Every purchase has another buyer."""
+    """One kind of purchase at one installation. Every purchase has another buyer.
+
+    Buyers wait as people do: after each new checkout, a random one of the open checkouts is paid.
+    """
 
     domain: str  # of the buyers' email addresses
 
     def __init__(self, installation: Installation) -> None:
         self.installation, self.goods = installation, installation.goods
         self.sent = 0
+        self._open: list[str] = []
+        self._random = random.Random(0)  # noqa: S311 (not for a secret)
+
+    def open_checkouts(self, count: int) -> None:
+        """Create the checkouts of the buyers who wait at any one time."""
+        requests = (self._next() for _ in range(count))
+        run_load(self.installation.web.port, requests, then=self._keep_created)
 
     def buy(self, count: int) -> Result:
         """Buy as fast as the server responds. Latencies are those of the completions."""
         requests = (self._next() for _ in range(count))
-        return run_load(self.installation.web.port, requests, then=self._complete_created)
+        return run_load(self.installation.web.port, requests, then=self._complete_another)
 
     def buy_at(self, rate: float, *, seconds: float) -> Result:
         """Start `rate` purchases a second, with connections for two seconds of them."""
         return run_load(
             self.installation.web.port,
             iter(self._next, None),
-            then=self._complete_created,
+            then=self._complete_another,
             connections=ceil(2 * rate),
             seconds=seconds,
             rate=rate,
@@ -70,13 +88,20 @@ class Purchases(ABC):
         return [orders, self.installation.inbox.by_domain[self.domain]]
 
     def _next(self) -> bytes:
-        self.sent += 1
         name = secrets.token_hex(6)
         return self._create({"email": f"{name}@{self.domain}", "name": f"Buyer {name}"})
 
-    def _complete_created(self, response: bytes) -> bytes | None:
-        found = CHECKOUT_ID.search(response)
-        return self._complete(found[1].decode()) if found else None
+    def _keep_created(self, response: bytes) -> None:
+        if found := CHECKOUT_ID.search(response):
+            self._open.append(found[1].decode())
+
+    def _complete_another(self, response: bytes) -> bytes | None:
+        """A failed creation completes nothing, so it counts among the `failures`."""
+        self.sent += 1
+        if not CHECKOUT_ID.search(response):
+            return None
+        self._keep_created(response)
+        return self._complete(self._open.pop(self._random.randrange(len(self._open))))
 
     @abstractmethod
     def _create(self, buyer: dict[str, str]) -> bytes: ...
@@ -123,12 +148,11 @@ class AgentPurchases(Purchases):
         return [*super()._recorded(), (STOCK - stock) // QUANTITY, spent // AMOUNT]
 
     def _create(self, buyer: dict[str, str]) -> bytes:
-        address = {"line1": f"{self.sent} Mill Lane", "city": "Portland", "state": "OR"}
         return self._call(
             "create_checkout",
             line_items=[{"sku": SKU, "quantity": QUANTITY}],
             buyer=buyer,
-            shipping_address={**address, "postal_code": "97204", "country": "US"},
+            shipping_address=ADDRESS,
         )
 
     def _complete(self, checkout_id: str) -> bytes:

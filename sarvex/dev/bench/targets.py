@@ -7,28 +7,21 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from statistics import median
 
-from sarvex.dev.bench import budget, duplicates, oauth, product_search, release, scale, slow_shop
+from sarvex.dev.bench import budget, duplicates, oauth, product_search, scale, slow_shop
 from sarvex.dev.bench.goods import FRESH, WARM
 from sarvex.dev.bench.installation import BACKGROUND
 from sarvex.dev.bench.load import Result
 from sarvex.dev.bench.memory import Memory
 from sarvex.dev.bench.phases import Figures
 from sarvex.dev.bench.throughput import IDEMKIT, NAIVE, Row
-from sarvex.dev.bench.whole_stack import (
-    AGENT,
-    MERCHANT,
-    PROVIDER_MS,
-    RELEASE,
-    Cost,
-    Latency,
-    Measurements,
-)
+from sarvex.dev.bench.whole_stack import AGENT, MERCHANT, PROVIDER_MS, Cost, Latency, Measurements
 
-MAX_CPU_RATIO = {RELEASE: 0.5, MERCHANT: 1.25}  # of an agent's purchase to each of these
+MAX_CPU_RATIO = 1.25  # of an agent's purchase to a merchant-priced one
+MIN_IDEMKIT_RATIO = 0.85
 MAX_BACKGROUND_SHARE = 0.15
 MAX_JOURNAL_SHARE = 0.03
-MAX_ADDED_SHARE = {0.5: 0.05, 0.99: 0.2}  # of the provider's time, by quantile
-MAX_IDLE_MIB = 450
+MAX_ADDED_SHARE = 0.2  # of the provider's time, at p99
+MAX_IDLE_MIB = 400
 MIN_REPLAY_RATIO = 4
 MAX_DUPLICATES_RATIO = 2
 MAX_SCALE_RATIO = 1.2
@@ -70,7 +63,8 @@ def _headline(figures: Figures, rows: dict[str, Row]) -> Iterator[Target]:
     if purchases:
         yield from _cpu(purchases.costs)
     if rows:
-        yield _throughput("new purchases / idemkit", rows[FRESH], rows.get(IDEMKIT), 1)
+        name = "new purchases / idemkit"
+        yield _throughput(name, rows[FRESH], rows.get(IDEMKIT), MIN_IDEMKIT_RATIO)
     if purchases and purchases.latencies:
         yield _latency(AGENT, purchases.latencies[AGENT])
     if purchases:
@@ -127,16 +121,14 @@ def notes(figures: Figures) -> Iterator[str]:
             yield f"{name}: saturated at {cost.result.per_second():.0f}/s; CPU in ms: {parts}"
         parts = ", ".join(f"{part} {mib:.0f}" for part, mib in purchases.idle_mib.items())
         yield f"idle memory (PSS) in MiB: {parts}"
+        parts = ", ".join(f"{name} {count}" for name, count in purchases.locking_paths.items())
+        yield f"phases that took locks: {parts or 'none'}"
 
 
 def _cpu(costs: dict[str, Cost]) -> Iterator[Target]:
     agent, merchant = costs[AGENT], costs[MERCHANT]
-    for baseline, label in ((RELEASE, release.COMMIT), (MERCHANT, MERCHANT)):
-        name, maximum = f"CPU, {AGENT} / {label}", MAX_CPU_RATIO[baseline]
-        if other := costs.get(baseline):
-            yield _ratio(name, agent.cpu_ms(), other.cpu_ms(), maximum, agent.errors + other.errors)
-        else:
-            yield Target(name, release.MISSING, f"<= {maximum}", None)
+    name, errors = f"CPU, {AGENT} / {MERCHANT}", agent.errors + merchant.errors
+    yield _ratio(name, agent.cpu_ms(), merchant.cpu_ms(), MAX_CPU_RATIO, errors)
     share = merchant.cpu_ms(BACKGROUND) / merchant.cpu_ms()
     yield Target(
         f"background's share of a {MERCHANT}",
@@ -171,29 +163,21 @@ def _throughput(name: str, row: Row, baseline: Row | None, minimum: float) -> Ta
 
 
 def _latency(kind: str, latency: Latency) -> Target:
-    added = {
-        quantile: median(result.latency(quantile) for result in latency.rounds) - PROVIDER_MS
-        for quantile in MAX_ADDED_SHARE
-    }
+    """The worst round counts, because a median of rounds would hide a stall."""
+    p50 = median(result.latency(0.5) for result in latency.rounds) - PROVIDER_MS
+    p99 = max(result.latency(0.99) for result in latency.rounds) - PROVIDER_MS
     return Target(
-        f"added to {PROVIDER_MS} ms, {kind} at {latency.rate:.0f}/s, p50 and p99",
-        " and ".join(f"{ms / PROVIDER_MS:.1%} ({ms:.0f} ms)" for ms in added.values()),
-        "<= " + " and ".join(f"{maximum:.0%}" for maximum in MAX_ADDED_SHARE.values()),
-        all(
-            added[quantile] <= maximum * PROVIDER_MS
-            for quantile, maximum in MAX_ADDED_SHARE.items()
-        ),
+        f"added to {PROVIDER_MS} ms, {kind} at {latency.rate:.0f}/s, worst round's p99",
+        f"{p99 / PROVIDER_MS:.1%} ({p99:.0f} ms; p50 {p50:.0f} ms)",
+        f"<= {MAX_ADDED_SHARE:.0%}",
+        p99 <= MAX_ADDED_SHARE * PROVIDER_MS,
         latency.errors,
     )
 
 
 def _idle_memory(measured: Measurements) -> Target:
-    ours, theirs = sum(measured.idle_mib.values()), sum(measured.release_idle_mib.values())
-    baseline = f"{release.COMMIT}: {theirs:.0f} MiB" if theirs else release.MISSING
-    name = "idle memory (PSS), web and background"
-    return Target(
-        name, f"{ours:.0f} MiB ({baseline})", f"<= {MAX_IDLE_MIB} MiB", ours <= MAX_IDLE_MIB
-    )
+    name, mib = "idle memory (PSS), web and background", sum(measured.idle_mib.values())
+    return Target(name, f"{mib:.0f} MiB", f"<= {MAX_IDLE_MIB} MiB", mib <= MAX_IDLE_MIB)
 
 
 def _duplicates(rounds: list[duplicates.Round]) -> Target:

@@ -1,12 +1,12 @@
-"""Purchases on whole installations: their CPU, their latency, and the memory left afterwards."""
+"""Purchases on a whole installation: their CPU, their latency, and the memory left afterwards."""
 
 from __future__ import annotations
 
 import time
-from collections import defaultdict
+from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 
-from sarvex.dev.bench import installation, release
+from sarvex.dev.bench import installation
 from sarvex.dev.bench.load import Result
 from sarvex.dev.bench.provider import provider_delay
 from sarvex.dev.bench.purchases import AgentPurchases, MerchantPurchases, Purchases
@@ -15,8 +15,8 @@ from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.console import print_status
 
 AGENT, MERCHANT = "agent's purchase", "merchant-priced purchase"
-RELEASE = f"{AGENT} on {release.COMMIT}"
 PROVIDER_MS = 300
+IDLE_SECONDS = 5  # before memory is read
 
 
 @dataclass
@@ -47,33 +47,32 @@ class Latency:
 
 @dataclass
 class Measurements:
-    """Results by kind of purchase. Without the git history, the release is not measured."""
+    """Results by kind of purchase."""
 
     costs: dict[str, Cost] = field(default_factory=dict)
     latencies: dict[str, Latency] = field(default_factory=dict)
     idle_mib: dict[str, float] = field(default_factory=dict)  # PSS by service
-    release_idle_mib: dict[str, float] = field(default_factory=dict)
+    locking_paths: Counter[str] = field(default_factory=Counter)  # by phase and reason
 
 
 def measure(stack: Stack, sandbox: Server, size: Size, *, with_latency: bool) -> Measurements:
-    """Measure each kind of purchase, and the agent's also on the release."""
+    """Measure each kind of purchase."""
     measured = Measurements()
     with installation.running(stack) as current:
         loads = {AGENT: AgentPurchases(current), MERCHANT: MerchantPurchases(current)}
-        with release.running_release(stack) as previous:
-            compared = (loads | {RELEASE: AgentPurchases(previous)}) if previous else loads
-            measured.costs = _costs(compared, size)
-            time.sleep(size.idle / 12)
-            measured.release_idle_mib = previous.pss_mib() if previous else {}
-        # Only now, since the release's processes took a share of the libraries' pages.
+        earlier = current.locking_paths()
+        measured.costs = _costs(loads, size)
+        time.sleep(IDLE_SECONDS)
         measured.idle_mib = current.pss_mib()
         if with_latency:
             measured.latencies = _latencies(loads, measured.costs, sandbox, size)
+        measured.locking_paths = current.locking_paths() - earlier
     return measured
 
 
 def _costs(loads: dict[str, Purchases], size: Size) -> dict[str, Cost]:
     for load in loads.values():
+        load.open_checkouts(2 * size.first_purchases)
         load.warm_up(size.first_purchases)
         # PostgreSQL planned for empty tables. Now every connection must plan once more.
         load.goods.vacuum()
