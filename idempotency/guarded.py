@@ -1,6 +1,6 @@
 """Optimistic writes: commit a decision in one round trip, unless its inputs have changed.
 
-A lost race writes nothing, and the caller decides again under locks. See decision 0104.
+A lost race writes nothing, and the caller decides again. See decision 0104.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 
 from django.db import IntegrityError, OperationalError, models, transaction
 from django.db.transaction import TransactionManagementError
+from prometheus_client import Counter
 from psycopg.errors import DeadlockDetected, SerializationFailure
 
 from idempotency.models import IdempotencyRecord
@@ -19,10 +20,24 @@ from idempotency.rows import Rows, StaleRow, WrittenOutsideTransaction, run_writ
 from idempotency.statements import GuardShape, call
 
 KEY_CONSTRAINT = "one_record_per_key_and_generation"
+CHANGED = "changed"  # the reason after which a new read may succeed without locks
+
+LOCKING_PATH = Counter(
+    "sarvex_locking_path_total",
+    "Charges that were accepted or settled under locks, instead of by one statement.",
+    ["phase", "reason"],
+)
 
 
 class NeedsLocks(Exception):
-    """The attempt without locks wrote nothing: repeat it in a transaction."""
+    """The attempt without locks wrote nothing: repeat it in a transaction.
+
+    `docs/reference/metrics.md` lists the reasons.
+    """
+
+    def __init__(self, reason: str = "query") -> None:
+        super().__init__(reason)
+        self.reason = reason
 
 
 class Guard(NamedTuple):
@@ -53,16 +68,31 @@ class Check:
 
     def defer(self) -> bool:
         """Inside `without_queries`, add this check to the guarded statement and return True."""
-        checks = _deferred.get()
-        if checks is not None:
-            checks.append(self)
-        return checks is not None
+        return _defer(self)
 
     def run(self) -> bool:
         return bool(call(self.function, self.arguments))
 
 
-_deferred: ContextVar[list[Check] | None] = ContextVar("deferred_checks", default=None)
+class Absence(NamedTuple):
+    """No row has these values, where None means null. A row committed during a wait is missed."""
+
+    model: type[models.Model]
+    match: Mapping[str, str | None]
+
+    def defer(self) -> bool:
+        """Inside `without_queries`, add this to the guarded statement and return True."""
+        return _defer(self)
+
+
+_deferred: ContextVar[list[Check | Absence] | None] = ContextVar("deferred_checks", default=None)
+
+
+def _defer(condition: Check | Absence) -> bool:
+    conditions = _deferred.get()
+    if conditions is not None:
+        conditions.append(condition)
+    return conditions is not None
 
 
 def _as_text(value: str | int | Sequence[object] | None) -> str | None:
@@ -106,12 +136,13 @@ def write_guarded(rows: Rows, guard: Guard, *, new_key: IdempotencyRecord | None
         OperationalError, InterfaceError: the rows may have been committed, or may be later.
     """
     versioned = [*guard.locked, *guard.read]
-    first, checks = [guard.first] if guard.first else [], _deferred.get() or ()
+    first, deferred = [guard.first] if guard.first else [], _deferred.get() or ()
+    checks = [each for each in deferred if isinstance(each, Check)]
     if transaction.get_connection().in_atomic_block or not all(map(version_of, first + versioned)):
         raise NeedsLocks
     values = _versions(versioned)
     absent = []
-    for model, match in guard.absent:
+    for model, match in (*guard.absent, *(each for each in deferred if isinstance(each, Absence))):
         compared = {name: value for name, value in match.items() if value is not None}
         absent.append((model, tuple(compared), tuple(n for n in match if n not in compared)))
         values += compared.values()
@@ -128,11 +159,13 @@ def write_guarded(rows: Rows, guard: Guard, *, new_key: IdempotencyRecord | None
     )
     try:
         run_write([new_key, *rows] if new_key else rows, shape, values)
-    except (StaleRow, IntegrityError) as error:
-        raise NeedsLocks from error
+    except StaleRow as error:
+        raise NeedsLocks(CHANGED) from error
+    except IntegrityError as error:
+        raise NeedsLocks("constraint") from error
     except OperationalError as error:
         if isinstance(error.__cause__, SerializationFailure | DeadlockDetected):
-            raise NeedsLocks from error
+            raise NeedsLocks(CHANGED) from error
         raise
 
 

@@ -96,8 +96,10 @@ class Charge(Completion):
         self, claim: Claim, operation_id: str
     ) -> UnlockedRead[ChargeSnapshot] | ClaimedKey:
         """Read an ordinary purchase without locks. Raises `NeedsLocks` for any other."""
-        if self.agent_wait or self.purchaser.repeat_of or self.payment.is_approved:
-            raise NeedsLocks
+        if self.agent_wait:
+            raise NeedsLocks("declined")
+        if self.purchaser.repeat_of or self.payment.is_approved:
+            raise NeedsLocks("confirmed")
         found = read_unlocked_checkout(
             claim, handler=self.payment.handler, mandate_id=self.mandate_id
         )

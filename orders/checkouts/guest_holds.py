@@ -55,7 +55,7 @@ def with_guest_limit(offer: Offer, checkout: CheckoutSession, payment: Payment) 
     if not wanted:
         return offer
     if not offer.is_locked:
-        raise NeedsLocks
+        raise NeedsLocks("guest")
     free_uses = StockHold.available(checkout.merchant, uses, counted_at=offer.dated.quoted_at)
     free = offer.available | free_uses
     held, own = _held_by_guests(checkout, list(wanted), payment.browser.ip_address)

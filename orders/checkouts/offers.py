@@ -109,7 +109,7 @@ def read_offer(
     counts = pricing.stock_counts(dated.quote)
     if not lock:
         if use_counts(dated.quote, email=cart.email):
-            raise NeedsLocks
+            raise NeedsLocks("limited_code")
         available = dated.available(checkout.merchant, counts)
         return Offer(dated=dated, available=available, email=email, is_locked=False)
     available = stock.lock_available(checkout, counts=counts, counted_at=dated.quoted_at)

@@ -68,7 +68,7 @@ class RecoveringCharge(Charge):
 
     def read_unlocked(self, claim: Claim, operation_id: str) -> NoReturn:
         """Always take locks: an unlocked read would not find the existing payment."""
-        raise NeedsLocks
+        raise NeedsLocks("retry")
 
     def read(self, context: AttemptContext) -> RecoverySnapshot:
         """Lock the checkout and find the existing payment.

@@ -31,8 +31,7 @@ CREDENTIAL_DEFERRED = ("updated_at",)
 _TEMPLATE = f"""
 SELECT
     EXISTS (SELECT FROM idempotency_idempotencyrecord WHERE merchant = $1 AND key = $2),
-    c.status = 'open' AND c.amount_total > 0 AND c.declines = 0
-    AND (c.pricing IS NULL OR m.store_id IS NULL)
+    c.status = 'open' AND c.amount_total > 0
     AND NOT EXISTS (
         SELECT FROM orders_orphancharge WHERE merchant_id = $1
         AND (
@@ -102,17 +101,22 @@ def read_unlocked_checkout(
     ids = [claim.merchant, claim.key, claim.subject, handler, digest]
     row = fetch_row(_READ_WITH_MANDATE, [*ids, mandate_id]) if mandate_id else fetch_row(_READ, ids)
     if not row:
-        raise NeedsLocks
+        raise NeedsLocks("rejected")
     values = iter(row)
     is_key_used, is_plain, read_at, *versions = islice(values, 6)
     if is_key_used:
         key = read_key(merchant=claim.merchant, key=claim.key, fingerprint=claim.fingerprint)
         if key and key.fingerprint == claim.fingerprint and key.state != State.RELEASED:
             return key
-    if is_key_used or not is_plain:
-        raise NeedsLocks
+        raise NeedsLocks("retry")
     checkout = next_object(CheckoutSession, values, defer=CHECKOUT_DEFERRED, version=versions[0])
     checkout.merchant = next_object(Merchant, values, defer=MERCHANT_DEFERRED, version=versions[1])
+    if checkout.pricing is not None and checkout.merchant.store_id is not None:
+        raise NeedsLocks("remote_store")
+    if checkout.declines:
+        raise NeedsLocks("declined")
+    if not is_plain:
+        raise NeedsLocks("checkout")
     credential = next_object(
         ProviderCredential, values, defer=CREDENTIAL_DEFERRED, version=versions[2]
     )

@@ -18,7 +18,7 @@ from idempotency.claims import (
     first_record,
     reopen_key,
 )
-from idempotency.guarded import NeedsLocks, without_queries, write_guarded
+from idempotency.guarded import CHANGED, LOCKING_PATH, NeedsLocks, without_queries, write_guarded
 from idempotency.in_flight import flight_of, new_flight
 from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import track_changes, version_of, write
@@ -111,12 +111,13 @@ def accept[SnapshotT](
     saved.
 
     A request with `read_unlocked` is first decided without locks, and committed by one guarded
-    statement. If that loses a race, the request is decided again under locks.
+    statement. If that loses a race twice, the request is decided under locks.
 
     Waiting longer than `lock_timeout` for any one lock raises `ServiceUnavailable`.
     """
     operation_id = new_operation_id(request.mandate_id)
     read_unlocked: ReadUnlocked[SnapshotT] | None = getattr(request, "read_unlocked", None)
+    may_read_again = True
     while True:
         begun_at, operation = Stopwatch.now(), None
         try:
@@ -151,11 +152,15 @@ def accept[SnapshotT](
             return Submission(
                 operation=operation, handler=handler, begun_at=begun_at, record=record
             )
-        except NeedsLocks, ServiceError:
+        except (NeedsLocks, ServiceError) as error:
             # Without locks even an error may be stale, or the key may have been taken meanwhile.
             if read_unlocked is None:
                 raise
-            read_unlocked = None
+            reason = error.reason if isinstance(error, NeedsLocks) else "rejected"
+            if not (reason == CHANGED and may_read_again):
+                LOCKING_PATH.labels("accept", reason).inc()
+                read_unlocked = None
+            may_read_again = False
         except NeedsPrerequisite as prerequisite:
             connection.close()
             prerequisite.resolve()

@@ -12,6 +12,7 @@ from typing import Any
 from django.conf import settings
 from django.db import transaction
 
+from idempotency.guarded import Absence
 from idempotency.responses import Claim
 from idempotency.rows import Rows, track_changes, write
 from orders.base.json_documents import time_text
@@ -49,6 +50,8 @@ def use_approval(operation: Operation, spend: Spend | None, claim: Claim, *, now
     if not (is_needed or was_changed):
         return []
     request = _describe(operation, spend, mandate)
+    if not is_needed and Absence(ConfirmationIntent, _identity(request, claim)).defer():
+        return []
     intent = _lock_newest(request, claim, now=now)
     if not is_needed:
         if intent is None or intent.status_at(now) == Status.USED:
@@ -151,14 +154,15 @@ def _describe(operation: Operation, spend: Spend, mandate: Mandate) -> Confirmat
     return Confirmation(action=action.value, subject=mandate.id, body=body)
 
 
+def _identity(request: Confirmation, claim: Claim) -> dict[str, str]:
+    return {"subject": request.subject, "fingerprint": request.fingerprint_for(claim.actor)}
+
+
 def _lock_newest(
     request: Confirmation, claim: Claim, *, now: datetime
 ) -> ConfirmationIntent | None:
-    intents = ConfirmationIntent.objects.select_for_update(no_key=True).filter(
-        subject=request.subject,
-        expires_at__gt=now,
-        fingerprint=request.fingerprint_for(claim.actor),
-    )
+    intents = ConfirmationIntent.objects.select_for_update(no_key=True)
+    intents = intents.filter(expires_at__gt=now, **_identity(request, claim))
     return intents.order_by("created_at").last()
 
 

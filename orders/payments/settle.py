@@ -8,7 +8,6 @@ compensates.
 from __future__ import annotations
 
 from collections.abc import Callable
-from contextlib import suppress
 from dataclasses import asdict, replace
 from datetime import datetime, timedelta
 from functools import partial
@@ -20,9 +19,9 @@ from prometheus_client import Counter
 
 from idempotency.backoff import delay_by_age
 from idempotency.claims import mark_released, set_response
-from idempotency.guarded import Guard, NeedsLocks, without_queries, write_guarded
+from idempotency.guarded import CHANGED, LOCKING_PATH, NeedsLocks, without_queries, write_guarded
 from idempotency.responses import ActionResponse
-from idempotency.rows import Rows, as_saved, write, write_time
+from idempotency.rows import Rows, write, write_time
 from orders.base.constraints import violated_constraint
 from orders.base.decline_codes import CONFIDENTIAL_CODES, GENERIC_MESSAGE
 from orders.core import audit_entries, events, locks
@@ -47,6 +46,7 @@ from orders.payments.outcomes.late_outcomes import record_late_outcome, response
 from orders.payments.outcomes.unresolved import REFERENCE_TAKEN, record_unresolved
 from orders.payments.plans import Submission
 from orders.payments.restore.lost_requests import held_for_another
+from orders.payments.unlocked_charges import unlocked_charges
 
 log = structlog.get_logger(__name__)
 
@@ -81,16 +81,16 @@ def settle(
     A broken connection may or may not have committed. The transaction is retried, which is safe
     because settling is idempotent.
 
-    The submitting process passes `sent`, to try a single guarded statement without reads first.
+    A successful charge first tries a single guarded statement. The submitting process passes
+    `sent`, which saves the read before it.
     """
-    in_memory = _rows_in_memory(sent, outcome)
+    may_skip_locks = outcome.result is Result.SUCCEEDED
     for attempts_left in reversed(range(MAX_ATTEMPTS)):
         try:
-            if in_memory is not None:
-                (operation, guard), in_memory = in_memory, None
-                with suppress(NeedsLocks), without_queries():
-                    save = partial(write_guarded, guard=guard)
-                    return settle_locked(operation, outcome, actor=actor, now=now, save=save)
+            if may_skip_locks:
+                may_skip_locks = False
+                if response := _settle_unlocked(operation_id, outcome, sent, actor=actor, now=now):
+                    return response
             with transaction.atomic(durable=True):
                 return settle_locked(locks.operation(operation_id), outcome, actor=actor, now=now)
         except (OperationalError, InterfaceError) as error:
@@ -108,21 +108,22 @@ def settle(
     return settle(operation_id, unknown, actor=actor, now=now)
 
 
-def _rows_in_memory(sent: Submission | None, outcome: Outcome) -> tuple[Operation, Guard] | None:
-    """Return copies of the rows that accept wrote, if they are all that settling needs.
-
-    That holds for a first attempt's successful charge, unless it was prepared.
-    """
-    if sent is None or sent.record is None or outcome.result is not Result.SUCCEEDED:
-        return None
-    charge = sent.operation
-    is_first_charge = charge.type == Operation.Type.CHARGE and charge.root_id == charge.id
-    if not is_first_charge or charge.prepared:
-        return None
-    operation = as_saved(charge)
-    operation.record, operation.checkout = as_saved(sent.record), as_saved(charge.purchase)
-    operation.merchant = operation.purchase.merchant = charge.merchant
-    return operation, Guard(locked=[sent.record, charge.purchase, charge], read=[charge.merchant])
+def _settle_unlocked(
+    operation_id: str, outcome: Outcome, sent: Submission | None, *, actor: str, now: datetime
+) -> ActionResponse | None:
+    """Return None, having written nothing, if the operation needs locks."""
+    reason = ""
+    for charge, guard in unlocked_charges(operation_id, sent):
+        try:
+            with without_queries():
+                save = partial(write_guarded, guard=guard)
+                return settle_locked(charge, outcome, actor=actor, now=now, save=save)
+        except NeedsLocks as error:
+            if (reason := error.reason) != CHANGED:
+                break
+    if reason:
+        LOCKING_PATH.labels("settle", reason).inc()
+    return None
 
 
 def settle_locked(

@@ -14,10 +14,12 @@ from typing import Any
 
 import orjson
 from django.db import connection
-from django.db.models import QuerySet
+from django.db.models import Exists, OuterRef, QuerySet
 from django.db.models.functions import Now
 
+from orders.base.inline import Inline
 from orders.clock import Stopwatch
+from orders.models import Operation
 from orders.search.unindexed import CHECKOUTS, ORDERS, Backlog, Terms
 from orders.search_words import neighbours
 
@@ -48,9 +50,12 @@ FROM unchanged WHERE purchase.{key} = unchanged.id
 def index_orders(*, time_limit: timedelta) -> int:
     """Index purchases until less than a batch is left or the time is up; return how many."""
     started_at, count = Stopwatch.now(), 0
+    # Rewriting a checkout during its provider call would break the guard of the settle.
+    is_sent = Operation.objects.filter(checkout=OuterRef("pk"), status=Inline("submitting"))
+    checkouts = CHECKOUTS.newest_first().filter(created_at__lte=Now() - CHECKOUT_DELAY)
     due: list[tuple[Backlog, QuerySet[Any]]] = [
         (ORDERS, ORDERS.newest_first()),
-        (CHECKOUTS, CHECKOUTS.newest_first().filter(created_at__lte=Now() - CHECKOUT_DELAY)),
+        (CHECKOUTS, checkouts.exclude(Exists(is_sent))),
     ]
     while due and started_at.ago() < time_limit:
         backlog, rows = due.pop(0)

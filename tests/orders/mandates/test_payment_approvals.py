@@ -240,6 +240,19 @@ class TestPurchase:
 
         assert code(acme.complete(cart, "other", mandate=mandate)) == REQUIRED
 
+    @pytest.mark.parametrize(
+        ("decision", "result", "status"),
+        [("reject", "approval_rejected", "rejected"), (None, "paid", "expired")],
+    )
+    def test_finds_its_intent_after_the_threshold_is_removed(
+        self, acme, mandate, complete, decision, result, status
+    ):
+        if decision:
+            decide_newest(acme, decision)
+        set_limits(acme, mandate, approval_above=None)
+
+        assert (code(complete()), statuses(acme)) == (result, [status])
+
     def test_can_be_rejected_after_a_decline(self, acme, mandate, cart, complete):
         decide_newest(acme, "approve")
         assert complete("pm_card_chargeDeclined").status == 402

@@ -1,4 +1,4 @@
-"""Accept and settle without locks: each race is detected, and decided again under locks."""
+"""Accept and settle without locks: each race is detected, and decided again."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from django.utils import timezone
 from idempotency import in_flight
 from idempotency.guarded import NeedsLocks
 from idempotency.models import IdempotencyRecord
+from orders.checkouts.charge import Charge
 from orders.models import (
     CheckoutSession,
     Mandate,
@@ -94,16 +95,16 @@ def charges(shop):
     return shop.provider().summary().charges
 
 
-def test_both_paths_store_the_same_key(acme, race):
+def test_both_paths_store_the_same_key(acme, monkeypatch):
     def stored(key):
         assert acme.complete(acme.checkout(), key).status == 200
         record = IdempotencyRecord.objects.filter(merchant=acme.id, key=key).values().get()
         return {name: bool(value) for name, value in record.items()}
 
     guarded = stored("guarded")
-    results = race(accept, lambda _: Merchant.objects.filter(id=acme.id).update(name="New"))
+    monkeypatch.delattr(Charge, "read_unlocked")
 
-    assert (stored("locked"), results) == (guarded, ["lost"])
+    assert stored("locked") == guarded
 
 
 @pytest.mark.parametrize(
