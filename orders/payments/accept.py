@@ -117,7 +117,7 @@ def accept[SnapshotT](
     """
     operation_id = new_operation_id(request.mandate_id)
     read_unlocked: ReadUnlocked[SnapshotT] | None = getattr(request, "read_unlocked", None)
-    may_read_again = True
+    is_first = True
     while True:
         begun_at, operation = Stopwatch.now(), None
         try:
@@ -156,11 +156,8 @@ def accept[SnapshotT](
             # Without locks even an error may be stale, or the key may have been taken meanwhile.
             if read_unlocked is None:
                 raise
-            reason = error.reason if isinstance(error, NeedsLocks) else "rejected"
-            if not (reason == CHANGED and may_read_again):
-                LOCKING_PATH.labels("accept", reason).inc()
-                read_unlocked = None
-            may_read_again = False
+            read_unlocked = None if _takes_locks(error, is_first=is_first) else read_unlocked
+            is_first = False
         except NeedsPrerequisite as prerequisite:
             connection.close()
             prerequisite.resolve()
@@ -169,6 +166,15 @@ def accept[SnapshotT](
         except OperationalError, InterfaceError:
             connection.close()
             return _recover_intent(operation_id, planned=operation, begun_at=begun_at)
+
+
+def _takes_locks(error: NeedsLocks | ServiceError, *, is_first: bool) -> bool:
+    """Whether to give up deciding without locks, which is counted. One lost race is no reason."""
+    reason = error.reason if isinstance(error, NeedsLocks) else "rejected"
+    if is_first and reason == CHANGED:
+        return False
+    LOCKING_PATH.labels("accept", reason).inc()
+    return True
 
 
 def _acquire_key(
