@@ -7,6 +7,8 @@ from django.db.models.fields.json import KT
 from django.db.models.functions import Cast, Now
 from django.db.models.lookups import Exact
 
+from audit.quick_init import QuickInit
+
 MANDATE_ID = KT("handler_response__mandate_id")
 # A mandate's changes and denials, without the entries of its operations.
 IS_MANDATE_ENTRY = models.Q(operation_id="", handler_response__has_key="mandate_id")
@@ -15,7 +17,7 @@ STORE_NUMBER = Cast(KT("handler_response__number"), models.TextField())
 NOTED = "[note]"
 
 
-class MutationAttempt(models.Model):
+class MutationAttempt(QuickInit):
     """An audit entry for one phase of an attempted change.
 
     An attempt has an entry for each phase that it reached: `attempted` in the transaction that

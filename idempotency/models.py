@@ -8,7 +8,7 @@ from django.db.models import Case, ExpressionWrapper, F, Q, When
 from django.db.models.functions import Now
 from django.db.models.lookups import Exact
 
-from idempotency.quick_init import QuickInit
+from audit.quick_init import QuickInit
 
 
 def new_event_id() -> str:

@@ -14,7 +14,6 @@ from orders.checkouts.offers import accept_offer, new_quoter, read_offer, withdr
 from orders.checkouts.repeats import check_repeat
 from orders.checkouts.terms import check_expected_total
 from orders.core import access, audit_entries, locks
-from orders.core.api_objects.order_documents import order_document
 from orders.core.checkouts import read_checkout
 from orders.core.responses import success_response
 from orders.core.rules.checkout_rules import (
@@ -92,7 +91,7 @@ def place_free_order(request: Completion, claim: Claim) -> ActionResponse:
             generation=key.generation,
         )
         entry_id = new_mutation_id()  # sorts before the confirmation's entry
-        order, rows = create_order(
+        order, document, rows = create_order(
             checkout,
             None,
             origin=origin,
@@ -105,7 +104,7 @@ def place_free_order(request: Completion, claim: Claim) -> ActionResponse:
             order, "create", origin=origin, to_status=Order.Status.CREATED, preconditions=PASSED
         )
         entry.mutation_id = entry_id
-        response = success_response(order_document(order))
+        response = success_response(document)
         return keys.Change(rows=[entry, *rows], response=response, result_id=order.id)
 
     while True:

@@ -16,7 +16,7 @@ from idempotency.models import OutboxEvent, new_event_id
 from idempotency.rows import Rows, deferred, write_time
 from orders.accounting.shipping_holds import shipping_holds
 from orders.core.api_objects.operation_documents import operation_document
-from orders.core.api_objects.order_documents import order_document
+from orders.core.api_objects.order_documents import holds_document, order_document
 from orders.core.api_objects.provider_documents import ExternalMovementWithOrderDocument
 from orders.core.audit_entries import Origin
 from orders.core.purchase_status.flags import StatusFlag
@@ -136,9 +136,10 @@ def _next_sequence(operation: Operation) -> int:
     return sequence
 
 
-def _order_payload(order: Order) -> dict[str, Any]:
+def _order_payload(order: Order, rendered: dict[str, Any] | None = None) -> dict[str, Any]:
     """Return the order with the warnings that are only for its merchant."""
-    document = order_document(order, holds=shipping_holds(order))
+    holds = holds_document(shipping_holds(order))
+    document = (rendered or order_document(order, holds=[])) | {"shipping_holds": holds}
     if order.fraud_warning:
         document["fraud_warning"] = order.fraud_warning
     if order.charged_twice:
@@ -146,9 +147,14 @@ def _order_payload(order: Order) -> dict[str, Any]:
     return document
 
 
-def order_event(topic: str, order: Order, *, traceparent: str) -> OutboxEvent:
-    """Return the event for a new or changed order. Increment `order.event_sequence` first."""
-    return _sequenced_event(topic, order, lambda: _order_payload(order), traceparent)
+def order_event(
+    topic: str, order: Order, *, document: dict[str, Any] | None = None, traceparent: str
+) -> OutboxEvent:
+    """Return the event for a new or changed order. Increment `order.event_sequence` first.
+
+    Pass its `order_document` if that is already rendered, and the order will not change again.
+    """
+    return _sequenced_event(topic, order, lambda: _order_payload(order, document), traceparent)
 
 
 def order_updated(order: Order, *, origin: Origin) -> Rows:

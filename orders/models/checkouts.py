@@ -15,7 +15,7 @@ from django.db.models.functions import Least, Now
 from django.db.models.lookups import Exact, GreaterThanOrEqual, IsNull
 from django_fsm import FSMField, transition
 
-from idempotency.quick_init import QuickInit, QuickTransitions
+from audit.quick_init import QuickInit, QuickTransitions
 from orders.currencies import MAX_AMOUNT
 from orders.models.buyers import BuyerEmail
 from orders.models.conditions import one_of

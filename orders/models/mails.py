@@ -7,7 +7,7 @@ from django.db import models
 from django.db.models import Q
 from django.db.models.functions import Now
 
-from idempotency.quick_init import QuickInit
+from audit.quick_init import QuickInit
 from orders.models.checkouts import CheckoutSession
 from orders.models.merchants import Merchant
 from orders.models.secrets import decrypt

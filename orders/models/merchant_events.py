@@ -8,7 +8,7 @@ from django.db import models
 from django.db.models import Q
 from django.db.models.functions import Now
 
-from idempotency.quick_init import QuickInit
+from audit.quick_init import QuickInit
 from orders.models.merchants import Merchant, merchant_foreign_key
 
 # The retention period of events and their delivery history.

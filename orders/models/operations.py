@@ -13,8 +13,8 @@ from django.db.models.functions import Coalesce
 from django.db.models.lookups import IsNull
 from django_fsm import FSMField, transition
 
+from audit.quick_init import QuickInit, QuickTransitions
 from idempotency.models import IdempotencyRecord
-from idempotency.quick_init import QuickInit, QuickTransitions
 from orders.base.bank_methods import BANK_METHODS, BankMethod
 from orders.models.buyers import PayingAccount, RequestedBuyerEmail
 from orders.models.cards import Card

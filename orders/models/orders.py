@@ -15,7 +15,7 @@ from django.db.models.functions import Least, Now
 from django.db.models.lookups import GreaterThanOrEqual, IsNull
 from django_fsm import FSMField, transition
 
-from idempotency.quick_init import QuickInit, QuickTransitions
+from audit.quick_init import QuickInit, QuickTransitions
 from orders.base.actor_names import CONNECTIONS
 from orders.base.order_items import ItemRefund, Parcel, Restock
 from orders.base.order_numbers import format_number

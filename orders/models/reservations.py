@@ -5,7 +5,7 @@ from __future__ import annotations
 from django.db import models
 from django.db.models import F, Q
 
-from idempotency.quick_init import QuickInit
+from audit.quick_init import QuickInit
 from orders.models.mandates import Mandate
 from orders.models.operations import Operation
 

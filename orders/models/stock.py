@@ -9,7 +9,7 @@ from hashlib import sha256
 from django.db import models
 from django.db.models import Q, Sum
 
-from idempotency.quick_init import QuickInit
+from audit.quick_init import QuickInit
 from orders.models.checkouts import CheckoutSession
 from orders.models.merchants import Merchant
 from orders.models.stores import Store

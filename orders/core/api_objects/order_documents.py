@@ -184,6 +184,10 @@ class OrderDocument(Document):
     note: Annotated[str, "The buyer's words to the shop. Present only if set."] = OPTIONAL
 
 
+def holds_document(holds: list[Hold]) -> list[dict[str, str]]:
+    return [{"code": hold.code.value, "message": hold.message} for hold in holds]
+
+
 def order_document(
     order: Order, *, holds: list[Hold] | None = None, **given: Any
 ) -> dict[str, Any]:
@@ -219,7 +223,7 @@ def order_document(
         livemode=order.livemode,
         number=order.number,
         shipments=[_shipment(order, parcel) for parcel in shipments_of(order)],
-        shipping_holds=[{"code": hold.code.value, "message": hold.message} for hold in holds],
+        shipping_holds=holds_document(holds),
         shipping_option=option and PaidShippingOptionDocument.of(option),
         **fee_fields(order.checkout),
         **given,

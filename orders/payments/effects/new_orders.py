@@ -11,6 +11,7 @@ from django.conf import settings
 from idempotency.rows import Rows
 from orders.accounting.shipping_holds import Code
 from orders.core import events, mail_events
+from orders.core.api_objects.order_documents import order_document
 from orders.core.audit_entries import Origin
 from orders.core.order_serials import next_serial
 from orders.core.rules.transitions import apply_transition
@@ -27,8 +28,8 @@ WAS_OPEN = (
 
 def create_order(
     checkout: CheckoutSession, charge: Operation | None, *, origin: Origin, **fields: Any
-) -> tuple[Order, Rows]:
-    """Complete a locked checkout; return its order and all rows to write.
+) -> tuple[Order, dict[str, Any], Rows]:
+    """Complete a locked checkout; return its order, the order's API object and all rows to write.
 
     `fields` are the order's id, merchant, buyer and payment columns.
     """
@@ -75,10 +76,13 @@ def create_order(
     if is_paid and order.stock_available and order.merchant.auto_confirms and not is_excluded:
         system = replace(origin, actor="system:auto-confirm")
         rows.append(apply_transition(order, order.confirm, Order.Status.CONFIRMED, origin=system))
-    rows.append(events.order_event(events.ORDER_CREATED, order, traceparent=origin.traceparent))
+    document, traceparent = order_document(order), origin.traceparent
+    rows.append(
+        events.order_event(events.ORDER_CREATED, order, document=document, traceparent=traceparent)
+    )
     if not was_lost or (charge and charge.is_budget_purchase):  # which is always announced
-        rows += mail_events.order_placed(order, charge, traceparent=origin.traceparent)
-    return order, rows
+        rows += mail_events.order_placed(order, charge, traceparent=traceparent)
+    return order, document, rows
 
 
 def _was_order_lost(charge: Operation, reference: str) -> bool:

@@ -8,7 +8,6 @@ from django.conf import settings
 
 from idempotency.rows import Rows, write
 from orders.core import events, mail_events
-from orders.core.api_objects.order_documents import order_document
 from orders.core.buyers.address_books import approve_paid_address
 from orders.core.charge_details import order_details, shipping_details
 from orders.core.rules.decline_limits import count_decline
@@ -86,7 +85,7 @@ def may_have_captured(operation: Operation, amount: int) -> bool:
 def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
     """Create the order, confirm it if auto-confirm applies, and complete the checkout."""
     is_waived = outcome.was_challenged and "browser" in operation.handler_request
-    order, rows = create_order(
+    order, document, rows = create_order(
         operation.purchase,
         operation,
         origin=origin_of(operation, now=now),
@@ -117,7 +116,7 @@ def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
         rows.append(events.payment_check(operation))
     return Effect(
         rows=rows,
-        document=order_document(order),
+        document=document,
         result_id=order.id,
         to_status=Order.Status.CREATED,
     )

@@ -4,7 +4,7 @@ import pytest
 from django.apps import apps
 from django.db import models
 
-from idempotency.quick_init import QuickInit
+from audit.quick_init import QuickInit
 from orders.models import CheckoutSession, Merchant
 
 MODELS = [model for model in apps.get_models() if issubclass(model, QuickInit)]
