@@ -35,7 +35,7 @@ SELECT
     AND NOT EXISTS (
         SELECT FROM orders_orphancharge WHERE merchant_id = $1
         AND (
-            operation_id IS NULL OR request_digits = $5
+            operation_id IS NULL AND released_at IS NULL OR request_digits = $5
             OR shop_order_digits <> '' AND c.metadata ? 'merchant_order_id'
         )
     )
@@ -77,14 +77,16 @@ class UnlockedCheckout:
     mandate: Mandate | None
 
     def guard(self, planned_order_id: str) -> Guard:
+        held = {
+            "merchant_id": self.checkout.merchant_id,
+            "operation_id": None,
+            "released_at": None,
+        }
         return Guard(
             first=self.mandate,
             locked=[self.checkout],
             read=[self.checkout.merchant, self.credential],
-            absent=[
-                (Order, {"id": planned_order_id}),
-                (OrphanCharge, {"merchant_id": self.checkout.merchant_id, "operation_id": None}),
-            ],
+            absent=[(Order, {"id": planned_order_id}), (OrphanCharge, held)],
         )
 
 

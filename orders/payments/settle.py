@@ -46,7 +46,7 @@ from orders.payments.outcomes.late_outcomes import record_late_outcome, response
 from orders.payments.outcomes.unresolved import REFERENCE_TAKEN, record_unresolved
 from orders.payments.plans import Submission
 from orders.payments.restore.lost_requests import held_for_another
-from orders.payments.unlocked_charges import unlocked_charges
+from orders.payments.unlocked_charges import as_sent, read_charge
 
 log = structlog.get_logger(__name__)
 
@@ -112,8 +112,12 @@ def _settle_unlocked(
     operation_id: str, outcome: Outcome, sent: Submission | None, *, actor: str, now: datetime
 ) -> ActionResponse | None:
     """Return None, having written nothing, if the operation needs locks."""
-    reason = ""
-    for charge, guard in unlocked_charges(operation_id, sent):
+    if sent and sent.operation.type != Operation.Type.CHARGE:
+        return None
+    for in_memory in (sent and as_sent(sent), None):  # a lost race gets one more try
+        if not (found := in_memory or read_charge(operation_id)):
+            return None
+        charge, guard = found
         try:
             with without_queries():
                 save = partial(write_guarded, guard=guard)
@@ -121,8 +125,7 @@ def _settle_unlocked(
         except NeedsLocks as error:
             if (reason := error.reason) != CHANGED:
                 break
-    if reason:
-        LOCKING_PATH.labels("settle", reason).inc()
+    LOCKING_PATH.labels("settle", reason).inc()
     return None
 
 

@@ -6,7 +6,6 @@ products would wait for it.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from itertools import islice
 
 from idempotency.guarded import Guard
@@ -28,26 +27,27 @@ WHERE o.id = $1 AND r.id = o.record_id AND c.id = o.checkout_id AND m.id = o.mer
 """  # noqa: S608 (only model columns are inserted; `|| ''` keeps the plan on the primary key)
 
 
-def unlocked_charges(
-    operation_id: str, sent: Submission | None
-) -> Iterator[tuple[Operation, Guard]]:
-    """Yield an unfinished charge as accept wrote it, if that is known, and then as it is now."""
-    if sent is not None:
-        charge = sent.operation
-        if charge.type != Operation.Type.CHARGE:
-            return
-        if sent.record is not None and charge.root_id == charge.id and not charge.prepared:
-            saved = as_saved(charge), as_saved(sent.record), as_saved(charge.purchase)
-            yield _with_guard(*saved, charge.merchant)
-    if row := fetch_row(_READ, [operation_id]):
-        values = iter(row)
-        versions = [*islice(values, 4)]
-        yield _with_guard(
-            next_object(Operation, values, version=versions[0]),
-            next_object(IdempotencyRecord, values, version=versions[1]),
-            next_object(CheckoutSession, values, version=versions[2]),
-            next_object(Merchant, values, version=versions[3]),
-        )
+def as_sent(sent: Submission) -> tuple[Operation, Guard] | None:
+    """Return copies of the rows that accept wrote, if no other write is known to have followed."""
+    charge = sent.operation
+    if sent.record is None or charge.root_id != charge.id or charge.prepared:
+        return None
+    saved = as_saved(charge), as_saved(sent.record), as_saved(charge.purchase)
+    return _with_guard(*saved, charge.merchant)
+
+
+def read_charge(operation_id: str) -> tuple[Operation, Guard] | None:
+    """Return None unless the operation is a charge that was sent and has not ended."""
+    if not (row := fetch_row(_READ, [operation_id])):
+        return None
+    values = iter(row)
+    versions = [*islice(values, 4)]
+    return _with_guard(
+        next_object(Operation, values, version=versions[0]),
+        next_object(IdempotencyRecord, values, version=versions[1]),
+        next_object(CheckoutSession, values, version=versions[2]),
+        next_object(Merchant, values, version=versions[3]),
+    )
 
 
 def _with_guard(

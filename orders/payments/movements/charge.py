@@ -84,6 +84,7 @@ def may_have_captured(operation: Operation, amount: int) -> bool:
 
 def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
     """Create the order, confirm it if auto-confirm applies, and complete the checkout."""
+    approve_paid_address(operation)  # first, so that the stock is not locked during its queries
     is_waived = outcome.was_challenged and "browser" in operation.handler_request
     order, document, rows = create_order(
         operation.purchase,
@@ -106,7 +107,6 @@ def succeed(operation: Operation, outcome: Outcome, *, now: datetime) -> Effect:
         rows += reservations.count(
             operation, held=0 if captured else operation.amount, spent=captured
         )
-    approve_paid_address(operation)
     # A late charge may have been refunded before its order existed. No further webhook will come.
     is_late = operation.was_found_late or operation.is_recovery
     if operation.action_expires_at and not order.amount_captured:

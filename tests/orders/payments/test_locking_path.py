@@ -10,11 +10,14 @@ from functools import partial
 import pytest
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
+from django.utils import timezone
 
 from idempotency.guarded import LOCKING_PATH
-from orders.models import CheckoutSession, Merchant, Product
-from orders.payments import accept, submit
+from orders.models import CheckoutSession, Merchant, OrphanCharge, Product
+from orders.payments import accept, settle, submit
 from orders.search import index_orders as indexer
+from tests.support.buyers.budgets import Assistant
+from tests.support.buyers.buyer import add_public_keys
 from tests.support.database.threads import at_once
 from tests.support.shops.queued import submit_accepted
 from tests.support.shops.shop import open_shop
@@ -74,9 +77,10 @@ def test_a_purchase_takes_no_locks_at_any_provider(handler):
     assert (stock_of(shop), spent_and_held(shop, mandate)) == ((8, 0), (3000, 0))
 
 
-def test_a_queued_purchase_is_settled_without_locks():
+def test_a_queued_purchase_is_settled_without_locks_after_a_lost_race(before):
     shop, _ = stocked_shop()
     queued = shop.complete(open_cart(shop), "buy", headers={"Prefer": "respond-async"}).json()
+    before(settle, "write_guarded", partial(Merchant.objects.filter(id=shop.id).update, name="New"))
 
     with CaptureQueriesContext(connection) as queries:
         assert submit_accepted(queued["id"])
@@ -106,6 +110,34 @@ def test_a_changed_mandate_takes_no_locks():
         assert shop.complete(open_cart(shop), "buy", mandate=mandate).status == 200
 
     assert paths == {}
+
+
+def test_a_released_orphan_takes_no_locks():
+    (shop, _), now = stocked_shop(), timezone.now()
+    payment = {"handler": "stripe", "reference": "pi_lost", "amount": 3000, "currency": "usd"}
+    OrphanCharge.objects.create(merchant_id=shop.id, made_at=now, released_at=now, **payment)
+
+    with locking_paths() as paths:
+        assert shop.complete(open_cart(shop), "buy").status == 200
+
+    assert paths == {}
+
+
+def test_a_signed_in_buyers_settle_locks_the_stock_last():
+    shop, _ = stocked_shop()
+    add_public_keys(shop)
+    assistant, statements = Assistant.of(shop), []
+
+    def record(execute, sql, *arguments):
+        statements.append(sql)
+        return execute(sql, *arguments)
+
+    with locking_paths() as paths, connection.execute_wrapper(record):
+        assert not assistant.buyer_pays(assistant.cart())["error"]
+
+    deduction = max(at for at, sql in enumerate(statements) if "deduct_stock" in sql)
+    assert paths == {"settle: query": 1}
+    assert "INSERT INTO orders_order " in statements[deduction + 1]
 
 
 def test_the_indexer_leaves_a_checkout_alone_during_its_provider_call(before, monkeypatch):
