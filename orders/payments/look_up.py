@@ -105,6 +105,12 @@ def is_submission_stale(operation: Operation, *, now: datetime) -> bool:
     return submitted_at is not None and submitted_at + settings.SARVEX_STALE_AFTER <= now
 
 
+def is_in_flight(operation: Operation, *, now: datetime) -> bool:
+    """Whether the submitting process may still settle the operation."""
+    is_submitting = operation.status == Operation.Status.SUBMITTING
+    return is_submitting and not is_submission_stale(operation, now=now)
+
+
 def look_up_due(*, actor: str, time_limit: timedelta) -> Iterator[tuple[str, str]]:
     """Look up every operation that is due, and yield its id and status.
 

@@ -50,6 +50,7 @@ log = structlog.get_logger(__name__)
 
 
 NO_CHANGES = "nothing new"
+OUTDATED_READ = "a newer state is already recorded"
 
 
 class PaymentUnreadable(ServiceUnavailable):
@@ -133,7 +134,7 @@ def _apply(
         # A sync time in the future means that the clock was set back, so it is ignored.
         read_at <= order.provider_seen_at <= database_now()
     ):
-        return "a newer state is already recorded", []
+        return OUTDATED_READ, []
     if payment.reference != order.payment_reference:
         log.error("payment_mismatch", order=order.id, payment=payment.reference)
         return "the provider returned a different payment", []
