@@ -11,11 +11,13 @@ import structlog
 from django.conf import settings
 from django.db.models import F
 
+from orders.clock import database_now
 from orders.currencies import format_amount
 from orders.handlers.base import SETTLED_MANUALLY, ProviderUnreadable
-from orders.handlers.payouts import PayoutProvider, ProviderPayout, provider_for
+from orders.handlers.payouts import PayoutProvider, PayoutState, ProviderPayout, provider_for
 from orders.handlers.registry import handler_for
 from orders.models import Beneficiary, Merchant, OrphanPayout, Payout
+from orders.payments.look_up import is_in_flight
 from orders.payouts.recipients import refresh_beneficiary
 from orders.payouts.sync import Sync, sync_payout
 
@@ -74,7 +76,11 @@ def reconcile_payouts(
     provider, discrepancies = provider_for(handler_for(handler, merchant)), []
     try:
         for reference, current in _payouts(provider, merchant, handler, begin, end):
-            if discrepancy := _reconcile_payout(merchant, handler, reference, current, actor=actor):
+            discrepancy = _reconcile_payout(merchant, handler, reference, current, actor=actor)
+            if discrepancy and discrepancy.kind == MISMATCH:  # the list may be older than the row
+                newer = provider.read_payout(reference)
+                discrepancy = _reconcile_payout(merchant, handler, reference, newer, actor=actor)
+            if discrepancy:
                 discrepancies.append(discrepancy)
     except ProviderUnreadable:
         if is_used or discrepancies:
@@ -128,8 +134,11 @@ def _reconcile_payout(
     if current is None:
         detail = "The payout could not be read from the provider."
         return PayoutDiscrepancy(kind=UNREADABLE, reference=reference, detail=detail)
+    attempts, now = merchant.operations.filter(root_id=current.operation_id), database_now()
+    was_in_flight = any(is_in_flight(attempt, now=now) for attempt in attempts)
     result = sync_payout(merchant, handler, current, actor=actor)
-    if result not in KINDS:
+    has_just_ended = was_in_flight or current.state is PayoutState.PENDING
+    if result not in KINDS or (result is Sync.SETTLED and has_just_ended):
         return None
     amount = format_amount(current.amount, current.currency)
     return PayoutDiscrepancy(

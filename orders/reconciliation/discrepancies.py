@@ -6,6 +6,9 @@ from dataclasses import dataclass
 
 from orders.anomalies.anomaly_kinds import NOT_RECONCILED
 
+# The kind of a payment that changed while it was compared. It is no finding, and needs no review.
+POSTPONED = "postponed"
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Discrepancy:
@@ -26,7 +29,8 @@ class Discrepancy:
 
     def line(self) -> str:
         ids = " ".join(filter(None, (self.reference, self.operation_id, self.order_id)))
-        return f"{'mended' if self.repaired else 'LOOK'} {self.kind} {ids}: {self.detail}"
+        label = "mended" if self.repaired else "later" if self.kind == POSTPONED else "LOOK"
+        return f"{label} {self.kind} {ids}: {self.detail}"
 
 
 @dataclass(slots=True)
@@ -38,8 +42,10 @@ class ReconciliationCounts:
     repaired: int = 0
     for_a_person: int = 0
     not_compared: int = 0
+    postponed: int = 0
 
     def count(self, discrepancy: Discrepancy) -> None:
         self.repaired += discrepancy.repaired
-        self.for_a_person += not discrepancy.repaired
+        self.for_a_person += not (discrepancy.repaired or discrepancy.kind == POSTPONED)
+        self.postponed += discrepancy.kind == POSTPONED
         self.not_compared += discrepancy.kind == NOT_RECONCILED

@@ -76,7 +76,7 @@ def _reconcile_batch(progress: ProviderComparison, *, actor: str, now: datetime)
             log.exception("provider_not_reconciled", merchant=merchant.id)
         _schedule_retry(progress, now=now)
         return
-    if now - end < RETRY_WINDOW and counts.not_compared:
+    if counts.postponed or (now - end < RETRY_WINDOW and counts.not_compared):
         _schedule_retry(progress, now=now)
         return
     elapsed = timedelta(seconds=time.monotonic() - began)

@@ -4,6 +4,10 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import replace
+from datetime import datetime
+
+from django.conf import settings
+from django.db.models import Q
 
 from orders.anomalies.anomaly_kinds import ORDER_DIFFERED
 from orders.base.bank_methods import BANK_METHODS
@@ -11,23 +15,32 @@ from orders.clock import database_now
 from orders.core.audit_entries import Origin
 from orders.currencies import format_amount
 from orders.handlers.base import ProviderPayment
+from orders.handlers.registry import handler_for
 from orders.models import Merchant, Operation, Order, OrphanCharge
-from orders.payments import look_up
+from orders.payments.look_up import is_in_flight, look_up
 from orders.payments.outcomes.double_charges import update_charged_twice
 from orders.payments.outcomes.late_outcomes import can_have_order, outcome_of
 from orders.payments.restore.hold_orphan import hold_orphan
 from orders.payments.settle import settle
 from orders.payments.sync.provider_changes import (
     NO_CHANGES,
+    OUTDATED_READ,
     PaymentUnreadable,
+    read_and_sync,
     read_payment,
     sync_contradiction,
     sync_payment,
 )
-from orders.reconciliation.discrepancies import Discrepancy
+from orders.reconciliation.discrepancies import POSTPONED, Discrepancy
 
 MONEY = ("authorized", "captured")
+UNCHANGED = (NO_CHANGES, OUTDATED_READ)
 MAX_REVIEWS = 50
+# The order's fields that `matches` needs. django-fsm reads `status` from every row.
+MATCHED_FIELDS = (
+    "merchant", "status", "payment_reference", "payment_status", "currency", "amount_captured",
+    "amount_refunded", "amount_refund_pending",
+)  # fmt: skip
 
 
 def reconcile_payment(
@@ -62,23 +75,41 @@ def _reconcile(
     return _contradiction(operation, payment, actor=actor)
 
 
-def _reconcile_order(order: Order, payment: ProviderPayment, *, actor: str) -> Discrepancy | None:
-    if _matches(order, payment):
+def _reconcile_order(order: Order, listed: ProviderPayment, *, actor: str) -> Discrepancy | None:
+    """The list may be older than the order, so only a later read proves a difference."""
+    if matches(order, listed):
         return None
-    change = sync_payment(order.id, actor=actor, request_id="")
+    now, unresolved = database_now(), order.operations.exclude(status__in=Operation.FINAL)
+    overdue = [operation.id for operation in unresolved if not is_in_flight(operation, now=now)]
+    payment, change = read_and_sync(order, actor=actor, request_id="")
     order.refresh_from_db()
+    repaired = matches(order, payment)
+    if not order.provider_differs:
+        if not repaired and (change == OUTDATED_READ or _is_being_modified(order, read_at=now)):
+            detail = "The payment is changing, so it must be compared again."
+            return Discrepancy(kind=POSTPONED, reference=listed.reference, detail=detail)
+        resolved = order.operations.filter(id__in=overdue, status__in=Operation.FINAL)
+        if repaired and change in UNCHANGED and not resolved.exists():
+            return None
     return Discrepancy(
         kind=ORDER_DIFFERED,
-        reference=payment.reference,
+        reference=listed.reference,
         order_id=order.id,
         detail=f"The provider has {payment.captured_amount} captured and"
         f" {payment.refunded_amount} refunded ({payment.status}); {change}.",
-        repaired=_matches(order, payment),
+        repaired=repaired,
         is_detectable_locally=bool(order.provider_differs),
     )
 
 
-def _matches(order: Order, payment: ProviderPayment) -> bool:
+def _is_being_modified(order: Order, *, read_at: datetime) -> bool:
+    """Whether a capture, void or refund is too recent for both the read and the order to show."""
+    recent = (read_at - settings.SARVEX_STALE_AFTER, database_now())
+    is_recent = Q(submitted_at__range=recent) | Q(settled_at__range=recent)
+    return order.operations.exclude(type=Operation.Type.CHARGE).filter(is_recent).exists()
+
+
+def matches(order: Order, payment: ProviderPayment) -> bool:
     """Whether the order matches the payment. Providers count pending refunds as refunded."""
     status = order.payment_status if order.amount_captured == 0 else "captured"
     pending = payment.refunded_amount - order.amount_refunded
@@ -123,9 +154,13 @@ def _orphan(
 def _look_up(operation: Operation, payment: ProviderPayment, *, actor: str) -> Discrepancy | None:
     if operation.submitted_at is None:
         return _adopt_payment(operation, payment, actor=actor)
-    look_up.look_up(operation.id, actor=actor, now=database_now(), reference=payment.reference)
+    now = database_now()
+    # In both cases the record was up to date, and the look-up can only find later progress.
+    was_pending = operation.is_waiting and payment.is_undecided
+    was_in_flight = is_in_flight(operation, now=now)
+    look_up(operation.id, actor=actor, now=now, reference=payment.reference)
     operation.refresh_from_db()
-    if operation.is_waiting:
+    if was_pending or was_in_flight or operation.is_waiting:
         return None
     return Discrepancy(
         kind="outcome_was_unknown",
@@ -161,6 +196,9 @@ def _contradiction(
     operation: Operation, payment: ProviderPayment, *, actor: str
 ) -> Discrepancy | None:
     is_known = payment.reference == operation.contradicted_by
+    if is_known or payment.status in MONEY:  # it may have been released since it was listed
+        provider = handler_for(operation.handler, operation.merchant)
+        payment = provider.read_payment(payment.reference) or payment
     if is_known:
         sync_contradiction(operation.id, payment, now=database_now())
     if payment.status not in MONEY:
@@ -207,7 +245,7 @@ def reconcile_older_payment(
         return _sync_older_charge(merchant, handler, reference, actor=actor)
     change = sync_payment(order.id, actor=actor, request_id="")
     order.refresh_from_db()
-    if change == NO_CHANGES and not order.provider_differs:
+    if change in UNCHANGED and not order.provider_differs:
         return None
     return Discrepancy(
         kind=ORDER_DIFFERED,

@@ -14,7 +14,7 @@ from orders.anomalies.record import upsert_findings
 from orders.clock import database_now
 from orders.handlers.registry import handler_for
 from orders.models import Finding, Merchant
-from orders.reconciliation.discrepancies import Discrepancy, ReconciliationCounts
+from orders.reconciliation.discrepancies import POSTPONED, Discrepancy, ReconciliationCounts
 from orders.reconciliation.reconcile_payment import reconcile_payment
 from orders.reconciliation.reconcile_provider import reconcile_provider, try_reconcile
 from orders.reconciliation.reconcile_spending import PAYOUT, payout_matches, reconcile_spending
@@ -75,7 +75,7 @@ def recheck_findings(
 @transaction.atomic
 def _record(discrepancy: Discrepancy, merchant: Merchant, handler: str, *, now: datetime) -> None:
     """Store a finding, unless the anomaly checks already detect the discrepancy."""
-    if discrepancy.is_detectable_locally:
+    if discrepancy.is_detectable_locally or discrepancy.kind == POSTPONED:
         return
     finding = Finding(
         merchant=merchant,
