@@ -39,7 +39,8 @@ def balance_transactions(
     """
     with wrap_read_errors():
         for transaction in Listing(
-            lambda params: client.v1.balance_transactions.list(params),
+            client,
+            "/v1/balance_transactions",
             created={"gte": int(begin.timestamp()), "lt": int(end.timestamp())},
             expand=["data.source"],
         ):
@@ -60,7 +61,7 @@ def paid_out_with(client: stripe.StripeClient, payout: str) -> Iterator[str]:
             return
         if document.get("reconciliation_status") != "completed":
             raise ProviderUnreadable("Stripe has not reconciled the payout yet.")
-        listing = Listing(lambda params: client.v1.balance_transactions.list(params), payout=payout)
+        listing = Listing(client, "/v1/balance_transactions", payout=payout)
         for transaction in listing:
             yield id_of(transaction)
 

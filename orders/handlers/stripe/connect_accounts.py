@@ -68,7 +68,7 @@ def look_up(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
         if not request.spans:
             raise ValueError("The look-up has no period to search.")
         begin = min(span.begin for span in request.spans)
-        listing = Listing(client.v1.accounts.list, created={"gte": int(begin.timestamp())})
+        listing = Listing(client, "/v1/accounts", created={"gte": int(begin.timestamp())})
         for account in listing:
             if _is_own(account, request):
                 return _created(account)

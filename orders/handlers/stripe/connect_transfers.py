@@ -83,7 +83,7 @@ def look_up(client: stripe.StripeClient, request: LookUpRequest) -> Outcome:
         if request.reference:
             transfer = _retrieve(client, request.reference)
             return _outcome(transfer, request.operation_id, destination)
-        listing = Listing(client.v1.transfers.list, transfer_group=request.operation_id)
+        listing = Listing(client, "/v1/transfers", transfer_group=request.operation_id)
         group = list(listing)
         if not group:
             return absent("the transfer", at=listing.began_at)
@@ -112,14 +112,12 @@ def created(
 ) -> Iterator[ProviderPayout]:
     """Yield the transfers created in a period, newest first."""
     with wrap_read_errors():
-        yield from map(_payout, Listing(client.v1.transfers.list, created=_period(begin, end)))
+        yield from map(_payout, Listing(client, "/v1/transfers", created=_period(begin, end)))
 
 
 def reversed_in(client: stripe.StripeClient, begin: datetime, end: datetime) -> Iterator[str]:
     """Yield the transfers reversed in a period; none if a restricted key may not read events."""
-    events = Listing(
-        client.v1.events.list, types=["transfer.reversed"], created=_period(begin, end)
-    )
+    events = Listing(client, "/v1/events", types=["transfer.reversed"], created=_period(begin, end))
     with wrap_read_errors():
         try:
             for event in events:

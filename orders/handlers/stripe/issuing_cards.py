@@ -89,9 +89,7 @@ def find(client: stripe.StripeClient, request: LookUpRequest, cardholder: str) -
             card, _ = _retrieve(client, request.reference)
             is_ours = card.operation_id == request.operation_id
             return _succeeded(card) if is_ours else wrong_object(ANOTHER_CARD)
-        listing = Listing(
-            lambda params: client.v1.issuing.cards.list(params), cardholder=cardholder
-        )
+        listing = Listing(client, "/v1/issuing/cards", cardholder=cardholder)
         for listed in listing:
             if is_made_by(listed, request.operation_id):
                 return _succeeded(card_of(listed))

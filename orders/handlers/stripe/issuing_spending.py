@@ -36,9 +36,9 @@ def authorizations(
     client: stripe.StripeClient, begin: datetime, end: datetime
 ) -> Iterator[tuple[str, str]]:
     """List the card and authorisation ids of a period."""
-    service, created = client.v1.issuing.authorizations, _period(begin, end)
+    listing = Listing(client, "/v1/issuing/authorizations", created=_period(begin, end))
     with wrap_read_errors():
-        for document in Listing(service.list, created=created):
+        for document in listing:
             yield id_of(document["card"]), document["id"]
 
 
@@ -46,7 +46,7 @@ def transactions(
     client: stripe.StripeClient, begin: datetime, end: datetime
 ) -> Iterator[ProviderTransaction]:
     """List the captures and refunds of a period."""
-    listing = Listing(client.v1.issuing.transactions.list, created=_period(begin, end))
+    listing = Listing(client, "/v1/issuing/transactions", created=_period(begin, end))
     with wrap_read_errors():
         yield from filter(None, map(transaction_of, listing))
 

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime
 from typing import Any
 
 import stripe
 import structlog
-from stripe import ListObject
 
 from orders.handlers.base import ProviderUnreadable
 from orders.handlers.stripe.errors import describe_status
@@ -44,19 +43,21 @@ class Listing:
     """
 
     def __init__(
-        self, ask: Callable[[Any], ListObject[Any]], **filters: dict[str, int] | list[str] | str
+        self, client: stripe.StripeClient, path: str, **filters: dict[str, int] | list[str] | str
     ) -> None:
-        self._fetch_page, self._filters = ask, filters
+        self._client, self._path, self._filters = client, path, filters
         self.began_at: datetime | None = None
 
     def __iter__(self) -> Iterator[dict[str, Any]]:
         """Raises `ProviderUnreadable` if a page is malformed or the cursor does not advance."""
         after: dict[str, str] = {}
         while True:
-            response: Any = self._fetch_page({**self._filters, **after, "limit": PAGE})
+            params = self._filters | after
+            # Building the SDK's objects would take several times as long as the rest of a page.
+            response: Any = self._client.raw_request("get", self._path, **params, limit=PAGE)
             if not after:
-                self.began_at = response_date(response.last_response.headers)
-            page = response.to_dict()
+                self.began_at = response_date(response.headers)
+            page = response.data
             objects, has_more = page.get("data"), page.get("has_more")
             if not isinstance(objects, list) or not isinstance(has_more, bool):
                 raise ProviderUnreadable("Stripe's response is not a list.")

@@ -141,9 +141,7 @@ def find_intent(
         if span.end is not None:
             created["lte"] = int(span.end.timestamp()) + 1
         listing = Listing(
-            lambda params: client.v1.payment_intents.list(params),
-            created=created,
-            expand=["data.latest_charge"],
+            client, "/v1/payment_intents", created=created, expand=["data.latest_charge"]
         )
         for intent in listing:
             if is_made_by(intent, request.operation_id):
@@ -175,7 +173,7 @@ def _is_pending(intent: dict[str, Any]) -> bool:
 
 def refunds_of(client: stripe.StripeClient, payment: str) -> list[dict[str, Any]]:
     """Return all of a payment's refunds, including external ones, newest first."""
-    return list(Listing(lambda params: client.v1.refunds.list(params), payment_intent=payment))
+    return list(Listing(client, "/v1/refunds", payment_intent=payment))
 
 
 def find_refund(client: stripe.StripeClient, request: LookUpRequest) -> dict[str, Any] | None:

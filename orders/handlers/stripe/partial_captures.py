@@ -34,7 +34,8 @@ def split_refunds(
         return refunds, ()
     # A dashboard refund can have the same amount; only the balance transaction differs.
     expanded = Listing(
-        lambda params: client.v1.refunds.list(params),
+        client,
+        "/v1/refunds",
         payment_intent=id_of(intent),
         expand=["data.balance_transaction"],
     )

@@ -59,9 +59,7 @@ def read_payment(client: stripe.StripeClient, reference: str) -> ProviderPayment
         # Stripe can list a released authorisation as a refund, although no money was returned.
         real, releases = split_refunds(client, intent) if status == "captured" else ([], ())
         refunds = [_refund(refund) for refund in real]
-        listed_disputes = Listing(
-            lambda params: client.v1.disputes.list(params), payment_intent=reference
-        )
+        listed_disputes = Listing(client, "/v1/disputes", payment_intent=reference)
         disputes = [_dispute(dispute) for dispute in listed_disputes]
         return replace(
             _payment(intent, refunds),
@@ -107,9 +105,7 @@ def payments_made(
     with wrap_read_errors():
         created = {"gte": int(begin.timestamp()), "lt": int(end.timestamp())}
         for intent in Listing(
-            lambda params: client.v1.payment_intents.list(params),
-            created=created,
-            expand=["data.latest_charge"],
+            client, "/v1/payment_intents", created=created, expand=["data.latest_charge"]
         ):
             has_refunds = nested(intent, "latest_charge").get("amount_refunded")
             is_ambiguous = has_refunds and released_amount(intent)
@@ -123,9 +119,9 @@ def payments_reversed(client: stripe.StripeClient, begin: datetime, end: datetim
     """
     created = {"gte": int(begin.timestamp()), "lt": int(end.timestamp())}
     with wrap_read_errors():
-        for refund in Listing(lambda params: client.v1.refunds.list(params), created=created):
+        for refund in Listing(client, "/v1/refunds", created=created):
             yield id_of(refund.get("payment_intent"))
-        for dispute in Listing(lambda params: client.v1.disputes.list(params), created=created):
+        for dispute in Listing(client, "/v1/disputes", created=created):
             yield id_of(dispute.get("payment_intent"))
         yield from _payments_in_events(client, REVERSAL_CHANGED, created)
 
@@ -146,7 +142,7 @@ def _payments_in_events(
     client: stripe.StripeClient, types: list[str], created: dict[str, int]
 ) -> Iterator[str]:
     """Yield the payment ids of matching events; none if a restricted key cannot read events."""
-    events = Listing(lambda params: client.v1.events.list(params), types=types, created=created)
+    events = Listing(client, "/v1/events", types=types, created=created)
     try:
         for event in events:
             yield payment_of(nested(event.get("data"), "object"))

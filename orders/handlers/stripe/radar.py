@@ -17,7 +17,8 @@ log = structlog.get_logger(__name__)
 def fraud_warning(client: stripe.StripeClient, intent: dict[str, Any]) -> str | None:
     """Return `early_fraud_warning`, `review` or empty; None if Radar cannot be read."""
     warnings = Listing(
-        lambda params: client.v1.radar.early_fraud_warnings.list(params),
+        client,
+        "/v1/radar/early_fraud_warnings",
         payment_intent=id_of(intent),
     )
     review = id_of(intent.get("review"))
