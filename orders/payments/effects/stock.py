@@ -7,10 +7,10 @@ mandate's daily sums: first the discount codes, then the items in SKU order.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from datetime import datetime
 
-from django.db.models import F
+from django.db.models import Case, F, QuerySet, When
 from django.db.models.functions import Greatest
 
 from idempotency.guarded import Check
@@ -37,7 +37,8 @@ def lock_available(
     """
     merchant = checkout.merchant
     if merchant.store_id is None:
-        counts = _lock_products(checkout)
+        rows = _tracked(checkout, quantities(checkout)).values_list("sku", "stock")
+        counts = {sku: count for sku, count in rows if count is not None}
     else:
         for sku in sorted(counts):
             locks.named(f"stock:{merchant.store_id}:{sku}")
@@ -95,15 +96,13 @@ def deduct(checkout: CheckoutSession, *, is_captured: bool, is_test: bool = Fals
 def release(checkout: CheckoutSession, *, is_test: bool = False) -> None:
     """Delete an unpaid checkout's holds, and restock the items deducted from the catalogue."""
     deducted = checkout.stock_holds.filter(store=None, taken_at__isnull=False)
-    for sku, quantity in sorted(deducted.values_list("sku", "quantity")):
-        _add(checkout, sku, quantity, is_test=is_test)
+    _add(checkout, dict(deducted.values_list("sku", "quantity")), is_test=is_test)
     checkout.stock_holds.all().delete()
 
 
 def move(order: Order, *, back: Iterable[Restock] = (), sent: Iterable[Restock] = ()) -> None:
     """Put units `back` in the catalogue and take the `sent` ones, which can leave it negative."""
-    for sku, quantity in sorted(changes(order, back=back, sent=sent).items()):
-        _add(order.checkout, sku, quantity, is_test=order.livemode is False)
+    _add(order.checkout, changes(order, back=back, sent=sent), is_test=order.livemode is False)
 
 
 def changes(order: Order, *, back: Iterable[Restock], sent: Iterable[Restock]) -> Counter[str]:
@@ -125,15 +124,16 @@ def _in_lock_order(wanted: Mapping[str, int]) -> tuple[list[str], list[int]]:
     return skus, [wanted[sku] for sku in skus]
 
 
-def _lock_products(checkout: CheckoutSession) -> dict[str, int]:
-    products = Product.objects.select_for_update(no_key=True).filter(
-        merchant_id=checkout.merchant_id, sku__in=quantities(checkout), stock__isnull=False
-    )
-    counts = products.order_by("sku").values_list("sku", "stock")
-    return {sku: count for sku, count in counts if count is not None}
+def _tracked(checkout: CheckoutSession, skus: Collection[str]) -> QuerySet[Product]:
+    """Return a query that locks these products in SKU order, if their stock is tracked."""
+    products = Product.objects.select_for_update(no_key=True).order_by("sku")
+    return products.filter(merchant_id=checkout.merchant_id, sku__in=skus, stock__isnull=False)
 
 
-def _add(checkout: CheckoutSession, sku: str, quantity: int, *, is_test: bool) -> None:
-    product = Product.objects.filter(merchant_id=checkout.merchant_id, sku=sku, stock__isnull=False)
+def _add(checkout: CheckoutSession, counts: Mapping[str, int], *, is_test: bool) -> None:
+    if not counts:
+        return
+    quantity = Case(*(When(sku=sku, then=count) for sku, count in counts.items()))
     test_sold = {"test_sold": Greatest(F("test_sold") - quantity, 0)} if is_test else {}
-    product.update(stock=F("stock") + quantity, **test_sold)
+    products = Product.objects.filter(pk__in=_tracked(checkout, counts))
+    products.update(stock=F("stock") + quantity, **test_sold)
