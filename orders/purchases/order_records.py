@@ -100,6 +100,7 @@ def webhooks_of(events: Iterable[OutboxEvent]) -> defaultdict[str, list[WebhookD
 
 
 def outbox_events(orders: Iterable[Order], operations: Iterable[Operation]) -> list[OutboxEvent]:
-    """Return the outbox events about these orders and operations."""
+    """Return the outbox events about these orders and operations, without their payloads."""
     subjects = [row.id for rows in (orders, operations) for row in rows]
-    return list(OutboxEvent.objects.filter(subject__in=subjects).order_by("id")[:MAX_ROWS])
+    events = OutboxEvent.objects.filter(subject__in=subjects).defer("payload")
+    return list(events.order_by("id")[:MAX_ROWS])
