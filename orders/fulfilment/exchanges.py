@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Mapping
 from datetime import datetime
+from itertools import chain
+from operator import attrgetter
 
-from django.db.models import QuerySet
+from django.db.models import Q, Window
+from django.db.models.functions import RowNumber
 
 from orders.accounting.line_items import line_name, product_of, with_options
 from orders.accounting.line_stock import first, stock_of, unclear_restocks
@@ -20,19 +23,31 @@ from orders.payments.effects import stock
 from orders.stores.catalogue.sales import current_price, current_price_sql
 
 
-def alternatives(order: Order, index: int, *, now: datetime) -> QuerySet[Product]:
-    """Return the products with the ordered one's tax class, and its price then or now."""
+def alternatives(order: Order, among: Q, *, now: datetime) -> dict[int, list[Product]]:
+    """Return the products with each ordered one's tax class, and its price then or now, by line.
+
+    They are in SKU order. `among` can limit their `rank` within a price and tax class.
+    """
+    if order.checkout.pricing is None or is_in_store(order):
+        return {}
     products = Product.objects.filter(merchant_id=order.merchant_id, requires_shipping=True)
-    ordered = products.filter(sku=order.line_items[index].get("sku") or "").first()
-    if ordered is None or order.checkout.pricing is None or is_in_store(order):
-        return products.none()
-    line = price_rows(order.checkout).lines[index]
-    return products.alias(price=current_price_sql(now)).filter(
-        price__in=[line.amount // line.quantity, current_price(ordered, now)],
-        taxable=ordered.taxable,
-        tax_class=ordered.tax_class,
-        is_active=True,
+    lines, prices = price_rows(order.checkout).lines, {}
+    ordered = {each.sku: each for each in products.filter(sku__in=[line.sku for line in lines])}
+    for index, line in enumerate(lines):
+        if product := ordered.get(line.sku):
+            amounts = (line.amount // line.quantity, current_price(product, now))
+            prices[index] = {(amount, product.taxable, product.tax_class) for amount in amounts}
+    rank = Window(RowNumber(), partition_by=["price", "taxable", "tax_class"], order_by="sku")
+    candidates = products.alias(price=current_price_sql(now), rank=rank).filter(
+        is_active=True, price__in={key[0] for keys in prices.values() for key in keys}
     )
+    by_price = defaultdict(list)
+    for each in candidates.filter(among):
+        by_price[current_price(each, now), each.taxable, each.tax_class].append(each)
+    return {
+        index: sorted(chain(*(by_price[key] for key in keys)), key=attrgetter("sku"))
+        for index, keys in prices.items()
+    }
 
 
 def substitutes(
@@ -44,11 +59,12 @@ def substitutes(
     """
     items = _parcel(order, parcel_id)["line_items"]
     products = {item["index"]: item["substitute"] for item in items if "substitute" in item}
+    offered = alternatives(order, Q(sku__in=skus.values()), now=now) if skus else {}
     for index, sku in skus.items():
         if sku == order.line_items[index].get("sku"):
             products.pop(index, None)
         elif index not in products or sku != products[index]["sku"]:
-            products[index] = _substitute(order, index, sku, now=now)
+            products[index] = _substitute(order, index, sku, offered.get(index, []))
     return products
 
 
@@ -98,12 +114,12 @@ def stock_moves(order: Order, *, restock: bool | None) -> tuple[list[Restock], l
     return back, sent
 
 
-def _substitute(order: Order, index: int, sku: str, *, now: datetime) -> Substitute:
+def _substitute(order: Order, index: int, sku: str, offered: list[Product]) -> Substitute:
     if is_in_store(order):
         raise _invalid("Your store has this order's products. Exchange them there.")
     if order.checkout.pricing is None:  # the merchant's server sets the prices
         return Substitute(sku=sku, name=sku)
-    product = alternatives(order, index, now=now).filter(sku=sku).first()
+    product = next((each for each in offered if each.sku == sku), None)
     if product is None:
         raise _invalid(
             f"{sku} is not a product with the price and tax of"

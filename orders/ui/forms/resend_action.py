@@ -29,13 +29,14 @@ from orders.fulfilment.replacement_contents import NOTHING_TO_RESEND, replacemen
 from orders.fulfilment.replacement_holds import replacement_holds
 from orders.fulfilment.ship_order import ship_order
 from orders.fulfilment.update_shipping import shipping_version
-from orders.models import OrderRequest, Product
+from orders.models import Order, OrderRequest, Product
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Button
 from orders.ui.forms.item_fields import has_stock, restock_summary
 from orders.ui.forms.parcel_actions import ParcelAction
 from orders.ui.forms.parcel_form import ParcelForm, link_field
 from orders.ui.forms.ship_action import CHECKBOXES, MAX_QUANTITY, QUANTITY, hold_checkbox
+from orders.ui.plain_select import PlainSelect
 
 OPEN_RETURN = "The buyer has asked to return {}. Replacing or exchanging an item settles that."
 OPEN_WITHDRAWAL = (
@@ -61,18 +62,19 @@ class ResendForm(ParcelForm):
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
-        allowed, names = self.action.units, []
-        for item in self.action.parcel["line_items"]:
+        order, items = self.action.row, self.action.parcel["line_items"]
+        allowed, lines, names = self.action.units, named_lines(order), []
+        choices = _exchange_choices(order, items)
+        for item in items:
             name, maximum = QUANTITY.format(item["index"]), allowed.get(item["index"], 0)
             self.fields[name] = forms.IntegerField(
-                label=line_name(product_of(named_lines(self.action.row), item)),
+                label=line_name(product_of(lines, item)),
                 help_text=f"{maximum} of {item['quantity']} can be sent again.",
                 min_value=0,
                 max_value=MAX_QUANTITY,
             )
             self.fields[name].widget.attrs |= {"max": maximum, "inputmode": "numeric"}
-            names += [name, self._add_product(item)]
-        order = self.action.row
+            names += [name, self._add_product(item, choices[item["index"]])]
         self.show_only_if("restock", condition=has_stock(order))
         if unclear := [line_name(order.line_items[i]) for i in sorted(unclear_restocks(order))]:
             self.fields["restock"].help_text = RESTOCKED_BEFORE.format(", ".join(unclear))
@@ -83,20 +85,13 @@ class ResendForm(ParcelForm):
                 self.fields[CHECKBOXES[hold.code]] = checkbox = hold_checkbox(hold)
                 checkbox.required = False
 
-    def _add_product(self, item: ParcelItem) -> str:
-        """Offer the other products at the same price, the line's own variants first."""
-        order, name = self.action.row, SKU.format(item["index"])
-        sent = product_of(order.line_items, item)
-        own = Product.objects.filter(merchant=order.merchant_id, sku=sent.get("sku"))
-        others = alternatives(order, item["index"], now=timezone.now()).exclude(sku=sent.get("sku"))
-        is_variant = Q(group__in=own.exclude(group="").values("group"))
-        products = others.alias(is_variant=is_variant).order_by("-is_variant", "sku")[:MAX_PRODUCTS]
-        choices = [(product.sku, _label(product)) for product in products]
+    def _add_product(self, item: ParcelItem, choices: list[tuple[str, str]]) -> str:
+        sent, name = product_of(self.action.row.line_items, item), SKU.format(item["index"])
         self.fields[name] = forms.CharField(
             label=f"Exchange {line_name(sent)} for",
             required=False,
             max_length=100,
-            widget=forms.Select(choices=[("", "The same product"), *choices]),
+            widget=PlainSelect(choices=[("", "The same product"), *choices]),
         )
         self.show_only_if(name, condition=bool(choices))
         return name
@@ -121,6 +116,20 @@ class ResendForm(ParcelForm):
         )
         body = {name: value for name, value in fields if not name.startswith("despite_")}
         return body | {"replaces": self.action.parcel["id"]}
+
+
+def _exchange_choices(order: Order, items: list[ParcelItem]) -> dict[int, list[tuple[str, str]]]:
+    """Offer the other products at the same price, each line's own variants first."""
+    sent = {item["index"]: product_of(order.line_items, item).get("sku", "") for item in items}
+    grouped = Product.objects.filter(merchant=order.merchant_id, sku__in=sent.values())
+    groups = dict(grouped.exclude(group="").values_list("sku", "group"))
+    among = Q(rank__lte=MAX_PRODUCTS + 1) | Q(group__in=groups.values())
+    offered, choices = alternatives(order, among, now=timezone.now()), {}
+    for index, sku in sent.items():
+        others = [product for product in offered.get(index, ()) if product.sku != sku]
+        others.sort(key=lambda product: product.group != groups.get(sku))
+        choices[index] = [(product.sku, _label(product)) for product in others[:MAX_PRODUCTS]]
+    return choices
 
 
 def _label(product: Product) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime
+from itertools import chain
 from typing import Any, NamedTuple
 
 from django.urls import reverse
@@ -125,13 +126,16 @@ class Transaction:
 
 def transactions_of(checkout: CheckoutSession, order: Order | None) -> list[Transaction]:
     """Return a purchase's transactions, newest first."""
-    operations = checkout.operations.select_related("order").order_by("id")
-    external = ExternalMovement.objects.filter(order__checkout=checkout).select_related("order")
+    # A join would read the order, which grows with its refunds, again for each of them.
+    orders = checkout.orders.in_bulk()
+    operations = checkout.operations.order_by("id")
+    external = ExternalMovement.objects.filter(order__in=orders)
     lost = OrphanCharge.without_order().filter(
         merchant=checkout.merchant_id, checkout_session_id=checkout.id
     )
-    for own in filter(None, [row.order for row in operations] + [row.order for row in external]):
-        own.checkout = checkout  # saves a query for each refund
+    for row in chain[Operation | ExternalMovement](operations, external):
+        if row.order_id:
+            row.order = orders[row.order_id]
     rows = [
         *(_with_items(operation) for operation in operations),
         *(_second_payment(operation) for operation in operations if _was_paid_twice(operation)),
