@@ -28,10 +28,16 @@ SHUTDOWN_MARGIN = 30
 SCHEDULER_GRACE = 2.0  # seconds to save the schedule; without a broker, the scheduler blocks
 # Loaded before the fork, so that the child processes share them.
 SHARED_MODULES = (
+    "celery.app.amqp",
+    "celery.app.control",
     "celery.apps.worker",
+    "celery.backends.base",
+    "celery.events.dispatcher",
+    "celery.worker.components",
     "celery.worker.consumer",
     "celery.worker.strategy",
     "kombu.transport.redis",
+    "orders.mails.automatic",
     "orders.management.commands.deliver_webhooks",
     "orders.subscribers.recovery",
 )
@@ -73,12 +79,14 @@ def _load_application() -> None:
     """Import the shared modules. This must open no connection: the children would inherit it."""
     from sarvex.celery import app
     from sarvex.logging import mask_standard_error
+    from sarvex.preload import preload
 
     mask_standard_error()
     # The checks import every view, which no child needs, so they run in their own process.
     checks = multiprocessing.get_context("fork").Process(target=_check)
     checks.start()
     os.environ["CELERY_SKIP_CHECKS"] = "1"
+    preload()
     app.loader.import_default_modules()
     for name in SHARED_MODULES:
         import_module(name)

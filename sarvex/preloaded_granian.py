@@ -28,19 +28,14 @@ def _preload() -> None:
     from granian.server.mp import WorkerProcess
 
     from sarvex.config.garbage_collection import raise_gc_threshold
+    from sarvex.preload import preload
 
     raise_gc_threshold()
     django.setup()
-    from orders.base.geography.countries import countries
-    from orders.handlers.stripe.client import client_for
-
-    # Otherwise each thread of the first burst parses the address rules, in 20 MiB that it keeps.
-    # This comes before the imports, which reuse that memory.
-    countries()
-    for path in (*settings.MIDDLEWARE, *settings.PAYMENT_HANDLERS.values()):
+    preload()
+    for path in settings.MIDDLEWARE:
         import_string(path)
     get_resolver().reverse_dict  # noqa: B018 (imports every view, and compiles the patterns)
-    client_for("unused").v1.payment_intents  # noqa: B018 (the SDK imports a service on first use)
     gc.freeze()
     WorkerProcess._spawn_method = "fork"  # noqa: SLF001 (granian has no option for this)
 
