@@ -164,10 +164,15 @@ def _run[Result](call: Callable[[FixedWindowRateLimiter], Result]) -> Result:
         return call(_local())
 
 
+class _Storage(RedisStorage):
+    # `limits` also imports `valkey` if it is installed, which costs each process 5 MiB.
+    DEPENDENCIES = {"redis": RedisStorage.DEPENDENCIES["redis"]}
+
+
 @lru_cache(maxsize=1)
 def _shared(pool: redis.ConnectionPool) -> FixedWindowRateLimiter:
     # The pool supplies the host and the timeout, so the URL is not used.
-    storage = RedisStorage("redis://", connection_pool=pool, key_prefix="sarvex:limits")
+    storage = _Storage("redis://", connection_pool=pool, key_prefix="sarvex:limits")
     return FixedWindowRateLimiter(storage)
 
 

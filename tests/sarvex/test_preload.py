@@ -17,11 +17,13 @@ from sarvex.preload import preload
 django.setup()
 preload()
 threads, sockets = threading.active_count(), psutil.Process().net_connections("all")
+from orders.core.rate_counters import Limit, RateCounter
 preloaded = set(sys.modules)
 
 from django.template.loader import get_template
 from orders.handlers.stripe import lazy
 lazy.charges, lazy.client.client_for("key").v1.payment_intents, get_template("mails/receipt.html")
+RateCounter("preload").wait("subject", Limit(1, 1))
 imported = [name for name in sys.modules.keys() - preloaded if not name.startswith("django.")]
 print(json.dumps({"threads": threads, "sockets": sockets, "imported": imported}))
 """
