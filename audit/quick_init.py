@@ -31,11 +31,14 @@ class QuickInit(models.Model):
 
 
 class QuickTransitions(ConcurrentTransitionMixin):
-    """django-fsm searches all of a model's fields for every new instance."""
+    """django-fsm searches all of a model's fields for every new instance.
+
+    It would also load a deferred status, which `save()` does not write.
+    """
 
     @property
     def state_fields(self) -> list[Any]:
-        return _state_fields(type(self))
+        return [field for field in _state_fields(type(self)) if field.attname in self.__dict__]
 
 
 @cache

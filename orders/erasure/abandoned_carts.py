@@ -78,6 +78,6 @@ def _delete(unused: QuerySet[CheckoutSession]) -> int:
     ids, merchants, buyers = zip(*rows, strict=True)
     # Stored responses repeat the address, and an erasure finds them only through their cart.
     IdempotencyRecord.objects.filter(merchant__in=set(merchants), subject__in=ids).delete()
-    CheckoutSession.objects.filter(id__in=ids).only("status").delete()
+    CheckoutSession.objects.filter(id__in=ids).only("id").delete()
     delete_unused_names(buyer.get("name") or "" for buyer in buyers)
     return len(ids)
