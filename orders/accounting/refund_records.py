@@ -15,14 +15,13 @@ from orders.accounting.tax_by_rate import tax_by_rate
 from orders.models import ExternalMovement, OfflineRefund, Operation, Order
 
 Status = Operation.Status
-# The fields that `account_of` reads, and the state fields, which django-fsm reads from every row.
+# The fields that `account_of` reads.
 ACCOUNT_FIELDS = (
     "currency", "amount_total", "amount_captured", "amount_refunded", "amount_refund_pending",
     "amount_refunded_offline", "created_at", "captured_at", "updated_at", "line_items",
     "item_refunds", "refund_records", "parcels", "carrier", "tracking_number", "status",
     "checkout__currency", "checkout__amount_total", "checkout__line_items", "checkout__pricing",
     "checkout__tax_amount", "checkout__discount_amount", "checkout__shipping_amount",
-    "checkout__status",
 )  # fmt: skip
 
 

@@ -70,17 +70,14 @@ def _order_terms(rows: QuerySet[Order]) -> list[Terms]:
 
 
 def _checkout_terms(rows: QuerySet[CheckoutSession]) -> list[Terms]:
-    # `status` is not a term, but a model with transitions reads it when it is loaded.
-    rows = rows.only(*_SHARED_FIELDS, "status", "metadata", "amount_total")
+    rows = rows.only(*_SHARED_FIELDS, "metadata", "amount_total")
     checkouts = list(rows.annotate(row_version=_VERSION))
     charges = Operation.objects.filter(
         is_among("checkout", [checkout.id for checkout in checkouts]),
         type=Inline(Operation.Type.CHARGE),
     )
     rank = Window(RowNumber(), partition_by=F("checkout"), order_by="-created_at")
-    latest = (
-        charges.only("status", *_ATTEMPT_FIELDS).alias(rank=rank).filter(rank__lte=MAX_ATTEMPTS)
-    )
+    latest = charges.only(*_ATTEMPT_FIELDS).alias(rank=rank).filter(rank__lte=MAX_ATTEMPTS)
     attempts: defaultdict[str | None, list[Any]] = defaultdict(list)
     by_id: dict[str | None, CheckoutSession] = {checkout.id: checkout for checkout in checkouts}
     for charge in latest:
