@@ -5,6 +5,7 @@ from __future__ import annotations
 from datetime import UTC, datetime
 from typing import Any
 
+from django.db.models import FETCH_PEERS
 from django.utils.dateparse import parse_datetime
 from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
@@ -19,7 +20,7 @@ from orders.core import access
 from orders.core.api_objects.order_documents import order_document
 from orders.core.key_aliases import expand_key
 from orders.errors import Invalid
-from orders.models import Merchant, Order
+from orders.models import Order
 from orders.purchases.purchases import merchant_order_document
 from orders.search.order_lists import NEWEST_FIRST, filtered_orders
 from orders.search.unindexed import is_index_behind
@@ -104,11 +105,9 @@ class ListOrders(Endpoint):
             email=parameters.get("email"),
             text=parameters.get("q"),
         )
-        # Shared and deferred, so that it is read only for the rare hold that depends on it.
-        merchant = Merchant.from_db(rows.db, ["id"], [merchant_id])
+        rows = rows.fetch_mode(FETCH_PEERS)  # a rare hold reads the merchant, once for the page
 
         def document(order: Order) -> dict[str, Any]:
-            order.merchant = merchant
             return merchant_order_document(order, shipping_holds(order))
 
         response = list_response(self, rows, document, order=sort_order)
