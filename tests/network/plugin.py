@@ -13,6 +13,7 @@ import pytest
 from tests.network import guard
 
 BLOCKED = pytest.StashKey[TextIO]()
+STARTUP_FOLDER = pytest.StashKey[Path]()  # has the `sitecustomize` of every subprocess
 _PROXIES = {name: value for name, value in os.environ.items() if name.lower().endswith("_proxy")}
 
 
@@ -33,6 +34,7 @@ def pytest_sessionstart(session):
     # Under root, some tests start processes as an unprivileged user.
     for path, mode in ((folder, 0o755), (module, 0o644), (log, 0o622)):
         path.chmod(mode)
+    config.stash[STARTUP_FOLDER] = folder
     config.stash[BLOCKED] = log.open(encoding="utf-8")
     config.add_cleanup(config.stash[BLOCKED].close)
     for name in _PROXIES:  # a proxy on loopback would forward requests past the guard
@@ -42,10 +44,14 @@ def pytest_sessionstart(session):
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item):
-    report = yield
-    if blocked := item.config.stash[BLOCKED].read():
+    return fail_if_logged((yield), "Blocked network access", item.config.stash[BLOCKED])
+
+
+def fail_if_logged(report, title, log):
+    """Fail the report if the log has new entries."""
+    if entries := log.read():
         if report.failed:
-            report.sections.append(("Blocked network access", blocked))
+            report.sections.append((title, entries))
         else:
-            report.outcome, report.longrepr = "failed", f"Blocked network access: {blocked}"
+            report.outcome, report.longrepr = "failed", f"{title}: {entries}"
     return report

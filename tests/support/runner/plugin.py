@@ -34,6 +34,7 @@ from tests.support.runner.timeouts import TEST_TIMEOUT
 pytest_plugins = [
     "tests.support.runner.midnight",
     "tests.network.plugin",
+    "tests.support.runner.deferred_fields",
     "tests.support.runner.tiers",
 ]
 
