@@ -17,12 +17,12 @@ def install(log, package):
     """Guard this process if it runs the `orders` package in this file, and not an old release."""
 
     def patch(module):
-        fetch_one = module.DeferredAttribute.fetch_one
+        fetch_one = getattr(module.DeferredAttribute, "fetch_one", None)  # new in Django 6.1
 
         def block(attribute, instance):
             if getattr(sys.modules.get("orders"), "__file__", None) != package:
                 return fetch_one(attribute, instance)
-            from django.core.exceptions import FieldFetchBlocked  # noqa: PLC0415
+            from django.core.exceptions import FieldFetchBlocked
 
             message = f"{type(instance).__name__}.{attribute.field.attname} is deferred"
             frames = [frame for frame in traceback.format_stack() if "site-packages" not in frame]
