@@ -214,6 +214,7 @@ class WebhookDeliveryAdmin(ActionModelAdmin):
 
     def detail_context(self, request: HttpRequest, row: WebhookDelivery) -> dict[str, Any]:
         """Return the request, its responses and the available actions."""
+        row.event.refresh_from_db(fields=["body"])  # the list does not need it
         return {
             **super().detail_context(request, row),
             "body": as_json(json.loads(row.masked_body)) if row.request_body else "Not sent.",
