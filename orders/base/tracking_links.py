@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from functools import lru_cache
 from urllib.parse import quote
 
 from orders.base.order_items import Parcel
@@ -82,11 +83,21 @@ def carrier_link(
 ) -> str | None:
     """Return the parcel's page at a known carrier. A service may follow, as in "UPS Ground"."""
     number = quote("".join((tracking_number or "").split()), safe="")
-    words = re.findall(r"[^\W_]+", re.sub(r"my\W?(?=hermes)", "", (carrier or "").casefold()))
-    if not (words and number):
-        return None
     address = address or {}
-    name, country = " ".join(words), (address.get("country") or "").upper()
+    country = (address.get("country") or "").upper()
+    if not (number and (page := _carrier_page(carrier or "", country))):
+        return None
+    postcode = quote("".join((address.get("postal_code") or "").split()).upper(), safe="")
+    suffix = _DESTINATIONS.get(page, "") if country and postcode else ""
+    return page + number + suffix.format(country=quote(country), postcode=postcode)
+
+
+@lru_cache(maxsize=256)
+def _carrier_page(carrier: str, country: str) -> str | None:
+    words = re.findall(r"[^\W_]+", re.sub(r"my\W?(?=hermes)", "", carrier.casefold()))
+    if not words:
+        return None
+    name = " ".join(words)
     lookups = (_NATIONAL, name), (_NATIONAL, f"{words[0]} {country.lower()}"), (_PAGES, name)
     pages = (
         page
@@ -94,11 +105,7 @@ def carrier_link(
         for pattern, page in table.items()
         if re.match(rf"({pattern})\b", text)
     )
-    if not (page := next(pages, None)):
-        return None
-    postcode = quote("".join((address.get("postal_code") or "").split()).upper(), safe="")
-    suffix = _DESTINATIONS.get(page, "") if country and postcode else ""
-    return page + number + suffix.format(country=quote(country), postcode=postcode)
+    return next(pages, None)
 
 
 def with_link(parcel: Parcel, address: Address = None) -> Parcel:
