@@ -118,6 +118,13 @@ def account_of(order: Order, refunds: Iterable[SplitRefund] = ()) -> Account:
     )
 
 
+def tax_captured(order: Order) -> int:
+    """Return `Account.tax_captured`. Only a partial capture needs the rest of the account."""
+    if _uncaptured(order):
+        return account_of(order).tax_captured
+    return sum(part.tax for part in paid_amounts(order.checkout).parts)
+
+
 def uncaptured_reference(order: Order) -> str:
     return f"{UNCAPTURED}_{order.id}"
 
