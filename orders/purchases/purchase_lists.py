@@ -149,7 +149,7 @@ def purchases_page(
     keys = _first_keys(
         queries, order, limit=size + 1 if after else max(size, MAX_COUNT) + 1, after=after
     )
-    rows = _load(keys[:size])
+    rows = load_purchases(keys[:size])
     return PurchasePage(
         purchases=[listed_purchase(row) for row in rows],
         begin=position_of(rows[0], order) if rows else [],
@@ -176,7 +176,7 @@ def _first_keys(
     return keys
 
 
-def _load(keys: list[Any]) -> list[Any]:
+def load_purchases(keys: Sequence[Any]) -> list[Any]:
     """Return the orders, charges and checkouts of these keys, in their order."""
     rows: dict[str, Any] = {}
     for model in (Order, Operation, CheckoutSession):
