@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from datetime import datetime
 
@@ -110,9 +110,10 @@ def sync_stored_address(order: Order, stored: dict[str, str], *, now: datetime) 
                 book.remove(address_id, at=now)
 
 
-def buyers_of(order: Order) -> list[str]:
+def buyers_of(order: Order, charges: Iterable[Operation] | None = None) -> list[str]:
     """Return the buyers whose assistant placed the order, or who paid for it while signed in."""
-    charges = order.operations.filter(type=Operation.Type.CHARGE)
+    if charges is None:
+        charges = order.operations.filter(type=Operation.Type.CHARGE)
     return sorted({buyer_id_of(order.actor), *map(_signed_in_payer, charges)} - {""})
 
 
