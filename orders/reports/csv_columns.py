@@ -117,7 +117,7 @@ MUTATION_COLUMNS = {
     "checkout_session_id": "checkout_session_id",
     "idempotency_key": "idempotency_key",
     "request_id": "request_id",
-    "error_message": "message",
+    "error_message": "error_message",
     "attempted_at_local": "attempted_at",
     "order_number": "order_number",
 }

@@ -14,29 +14,30 @@ import heapq
 import io
 import re
 import unicodedata
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
-from itertools import chain, groupby, islice
-from operator import attrgetter
+from functools import lru_cache
+from itertools import batched, chain, groupby, starmap
+from operator import attrgetter, itemgetter
 from types import SimpleNamespace
-from typing import Any, TypeVar
+from typing import Any
 from zoneinfo import ZoneInfo
 
 from django.db import connection, transaction
-from django.db.models import Prefetch, QuerySet
+from django.db.models import Model, Prefetch, QuerySet
 
-from audit.models import MutationAttempt
+from audit.models import NOTED, MutationAttempt, Note
 from orders.accounting.line_items import line_name, shop_sku
-from orders.accounting.order_account import account_of
+from orders.accounting.order_account import tax_captured
 from orders.core.messages.operation_messages import method_type_name
 from orders.core.paging import position_of, rows_after
 from orders.core.purchase_status.states import UTC
 from orders.currencies import decimal_text
 from orders.handlers.registry import label_of
-from orders.models import BalanceTransaction, CheckoutSession, JournalRow, Operation, Order, Payout
+from orders.models import JournalRow, Operation, Order, Payout
 from orders.purchases.purchase_facts import states_of_checkouts, states_of_orders
-from orders.purchases.purchase_lists import ListedPurchase
+from orders.purchases.purchase_lists import ListedPurchase, listed_purchase, load_purchases
 from orders.reports.csv_columns import (
     JOURNAL_COLUMNS,
     MUTATION_COLUMNS,
@@ -46,6 +47,7 @@ from orders.reports.csv_columns import (
 )
 from orders.reports.shipping_cells import shipping_cells
 from orders.reports.supplier_payouts import SUPPLIER_PAYOUT
+from orders.search.merchant_scope import is_among
 from orders.search.order_lists import NEWEST_FIRST
 
 
@@ -71,8 +73,7 @@ class CsvFormat:
         return ";" if self.has_decimal_comma else ","
 
     def money(self, amount: int, currency: str) -> Figure:
-        text = decimal_text(amount, currency)
-        return Figure(text.replace(".", ",") if self.has_decimal_comma else text)
+        return _money(amount, currency, "," if self.has_decimal_comma else ".")
 
     def percentage(self, rate: str) -> Figure:
         return Figure(rate.replace(".", ",") if self.has_decimal_comma else rate)
@@ -85,12 +86,12 @@ class CsvFormat:
         return Figure(f"{moment.astimezone(self.zone):%Y-%m-%d %H:%M:%S}")
 
 
+@lru_cache(maxsize=1024)  # most amounts are zero, or repeat their row's total
+def _money(amount: int, currency: str, decimal_mark: str) -> Figure:
+    return Figure(decimal_text(amount, currency).replace(".", decimal_mark))
+
+
 PLAIN = CsvFormat()
-
-
-Row = TypeVar(
-    "Row", Order, Operation, MutationAttempt, BalanceTransaction, CheckoutSession, JournalRow
-)
 OLDEST_FIRST, BY_DATE = ("mutation_id",), ("booked_on", "id")
 BYTE_ORDER_MARK = b"\xef\xbb\xbf"
 REVERSED = {
@@ -99,16 +100,19 @@ REVERSED = {
     "error_message": "The refund bounced: the money returned to the merchant's balance.",
 }
 LIVEMODE_CELLS = {True: "true", False: "false", None: ""}
-BATCH_SIZE = 2_000  # rows per query
+BATCH_SIZE = 1_000  # rows per query
+ROWS_PER_CHUNK = 100  # each chunk of a response costs a write
 # Characters that start a spreadsheet formula, in ASCII and full-width forms.
 _FORMULA = "=+-@|%\uff1d\uff0b\uff0d\uff20"
 _MONTH = f"(?:{'|'.join([*calendar.month_name[1:], *calendar.month_abbr[1:], 'Sept'])})"
 # Text that a spreadsheet would rewrite in some locale.
 _REWRITTEN = re.compile(
-    rf"""0\d+ | \d{{12,}} | \d+(?:\.\d+)?e[+-]?\d+  # loses its zeros, or is shown as 1.2E+11
-    | \d*[.,]\d+%? | \d+% | \(\d+\) | \d+\ \d+/\d+  # 1.10, 5%, (5), 1 1/2
-    | (?:\d\d?|[12]\d{{3}})[-/.]\d\d?(?:[-/.]\d{{1,4}})? | \d\d?[-/][12]\d{{3}}  # dates
-    | \d+:\d\d?(?::\d\d?)? | {_MONTH}[-/ ]?\d{{1,4}} | \d\d?[-/ ]?{_MONTH}""",
+    rf"""(?=[\d.,(]) (?:  # the lookaheads only save time
+        0\d+ | \d{{12,}} | \d+(?:\.\d+)?e[+-]?\d+  # loses its zeros, or is shown as 1.2E+11
+        | \d*[.,]\d+%? | \d+% | \(\d+\) | \d+\ \d+/\d+  # 1.10, 5%, (5), 1 1/2
+        | (?:\d\d?|[12]\d{{3}})[-/.]\d\d?(?:[-/.]\d{{1,4}})? | \d\d?[-/][12]\d{{3}}  # dates
+        | \d+:\d\d?(?::\d\d?)? | \d\d?[-/ ]?{_MONTH}
+    ) | (?=\D{{3,10}}\d{{1,4}}\Z) {_MONTH}[-/ ]?\d{{1,4}}""",
     re.VERBOSE | re.IGNORECASE,
 )
 
@@ -117,35 +121,41 @@ def safe_cell(text: str | None) -> str:
     """Escape text that a spreadsheet would evaluate or rewrite."""
     if not text or isinstance(text, Figure):
         return text or ""
-    first_visible = next((char for char in text if not _is_invisible(char)), "")
-    if first_visible in _FORMULA or _is_invisible(text[0]) or _REWRITTEN.fullmatch(text):
+    # A spreadsheet may skip a space or a control character before a formula.
+    if text[0] in _FORMULA or unicodedata.category(text[0])[0] in "ZC":
         return f"'{text}"
-    return text
-
-
-def _is_invisible(char: str) -> bool:
-    """Whether it is a space or control character, which a spreadsheet may skip before a formula."""
-    return unicodedata.category(char)[0] in "ZC"
+    return f"'{text}" if _REWRITTEN.fullmatch(text) else text
 
 
 def order_rows(rows: QuerySet[Order], *, csv_format: CsvFormat = PLAIN) -> Iterator[list[str]]:
     """Yield the header and a line for each order, with the status that the UI shows."""
-    yield list(ORDER_COLUMNS)
-    for batch in iter_batches(rows.select_related("checkout"), NEWEST_FIRST):
-        purchases = [
-            ListedPurchase(checkout=order.checkout, order=order, at=order.created_at)
-            for order in batch
-        ]
-        yield from purchase_cells(purchases, csv_format=csv_format)
+    return purchase_rows([rows], ORDER_COLUMNS, csv_format)
 
 
-def purchase_cells(
-    purchases: Sequence[ListedPurchase],
-    *,
-    columns: dict[str, str] = ORDER_COLUMNS,
-    csv_format: CsvFormat = PLAIN,
+def purchase_rows(
+    queries: list[QuerySet[Any]], columns: dict[str, str], csv_format: CsvFormat
 ) -> Iterator[list[str]]:
-    """Yield a line for each purchase, without a header. One with no order has no order id."""
+    """Yield the header and a line for each order, charge or checkout, newest first."""
+    yield list(columns)
+    line = _line_builder(columns, csv_format)
+    keys = heapq.merge(*map(_keys, queries), key=itemgetter(0, 1), reverse=True)
+    for batch in batched(keys, BATCH_SIZE, strict=False):
+        purchases = [listed_purchase(row) for row in load_purchases(batch)]
+        if columns is SHORT_ORDER_COLUMNS:
+            yield from (line(each.order or _without_order(each), {}) for each in purchases)
+        else:
+            yield from starmap(line, _purchase_values(purchases, csv_format))
+
+
+def _keys(rows: QuerySet[Any]) -> Iterator[tuple[datetime, str, type[Model]]]:
+    for batch in iter_batches(rows.values_list("created_at", "id", named=True), NEWEST_FIRST):
+        yield from ((at, row_id, rows.model) for at, row_id in batch)
+
+
+def _purchase_values(
+    purchases: Sequence[ListedPurchase], csv_format: CsvFormat
+) -> Iterator[tuple[Any, dict[str, str]]]:
+    """Yield each purchase's row and computed cells. One with no order has no order id."""
     orders = [purchase.order for purchase in purchases if purchase.order]
     checkouts = [purchase.checkout for purchase in purchases if not purchase.order]
     states = states_of_orders(orders, zone=csv_format.zone) if orders else {}
@@ -155,8 +165,7 @@ def purchase_cells(
         row = purchase.order or _without_order(purchase)
         state = states[row.id or row.checkout_id]
         holds = "; ".join(hold.code for hold in state.holds)
-        paid = purchase.order if row.amount_captured else None
-        tax = account_of(paid).tax_captured if paid else 0
+        tax = tax_captured(purchase.order) if purchase.order and row.amount_captured else 0
         values = {
             "amount_tax_captured": csv_format.money(tax, row.currency),
             "state.word": state.export_label,
@@ -164,7 +173,7 @@ def purchase_cells(
             "payment_method": _method_name(purchase.charge) or methods.get(row.id, ""),
             **_items(row.line_items),
         }
-        yield _cells(row, columns, csv_format, values | shipping_cells(purchase, csv_format.zone))
+        yield row, values | shipping_cells(purchase, csv_format.zone)
 
 
 def _without_order(purchase: ListedPurchase) -> SimpleNamespace:
@@ -213,10 +222,7 @@ def short_order_rows(
     rows: QuerySet[Order], *, csv_format: CsvFormat = PLAIN
 ) -> Iterator[list[str]]:
     """Yield the header and a line for each order, with the columns of version 0.1.0."""
-    yield list(SHORT_ORDER_COLUMNS)
-    for batch in iter_batches(rows, NEWEST_FIRST):
-        for order in batch:
-            yield _cells(order, SHORT_ORDER_COLUMNS, csv_format, {})
+    return purchase_rows([rows], SHORT_ORDER_COLUMNS, csv_format)
 
 
 def operation_rows(
@@ -227,9 +233,10 @@ def operation_rows(
     `external` are those made at the provider, newest first. A bounced refund shows as failed.
     """
     yield list(OPERATION_COLUMNS)
+    line = _line_builder(OPERATION_COLUMNS, csv_format)
     internal = (row for batch in iter_batches(rows, NEWEST_FIRST) for row in batch)
     merged = heapq.merge(internal, external, key=attrgetter("created_at"), reverse=True)
-    while batch := list(islice(merged, BATCH_SIZE)):
+    for batch in batched(merged, BATCH_SIZE, strict=False):
         numbers = _order_numbers(row.order_id for row in batch)
         methods = method_names(row.order_id for row in batch if row.type != Operation.Type.CHARGE)
         payout_ids = {row.payout_id for row in batch if row.payout_id}
@@ -244,15 +251,13 @@ def operation_rows(
                 "invoice_reference": payout.reference if payout else "",
                 "payment_method": _method_name(row) or methods.get(row.order_id or "", ""),
             }
-            yield _cells(
-                row, OPERATION_COLUMNS, csv_format, values | (REVERSED if row.reversed_at else {})
-            )
+            yield line(row, values | (REVERSED if row.reversed_at else {}))
 
 
 def method_names(order_ids: Iterable[str | None]) -> dict[str, str]:
     """Return the name of the method that paid each order, where it is known."""
     charges = Operation.objects.filter(
-        order__in=set(filter(None, order_ids)),
+        is_among("order", set(filter(None, order_ids))),
         type=Operation.Type.CHARGE,
         status=Operation.Status.SUCCEEDED,
     )
@@ -265,7 +270,7 @@ def _method_name(charge: Operation | None) -> str:
 
 
 def _order_numbers(order_ids: Iterable[str | None]) -> dict[str, str]:
-    orders = Order.objects.filter(id__in=set(filter(None, order_ids)))
+    orders = Order.objects.filter(is_among("id", set(filter(None, order_ids))))
     return {order.id: order.number for order in orders.only("merchant_order_id", "serial")}
 
 
@@ -274,17 +279,23 @@ def mutation_rows(
 ) -> Iterator[list[str]]:
     """Yield the header and a line for each attempt of the audit log."""
     yield list(MUTATION_COLUMNS)
-    for batch in iter_batches(rows, OLDEST_FIRST):
+    line = _line_builder(MUTATION_COLUMNS, csv_format)
+    fields = {*MUTATION_COLUMNS.values()} - {"order_number"}
+    for batch in iter_batches(rows.values_list(*fields, named=True), OLDEST_FIRST):
         numbers = _order_numbers(row.order_id for row in batch)
+        notes = Note.objects.in_bulk(row.mutation_id for row in batch if row.error_message == NOTED)
         for row in batch:
-            values = {"order_number": numbers.get(row.order_id or "", "")}
-            yield _cells(row, MUTATION_COLUMNS, csv_format, values)
+            values = {"order_number": numbers.get(row.order_id, "")}
+            if note := notes.get(row.mutation_id):
+                values["error_message"] = note.text
+            yield line(row, values)
 
 
 def journal_rows(rows: QuerySet[JournalRow], *, csv_format: CsvFormat) -> Iterator[list[str]]:
     """Yield the header and a line for each row of the journal, oldest first."""
     yield list(JOURNAL_COLUMNS)
-    orders = Order.objects.only("merchant_order_id", "serial", "payment_reference", "status")
+    line = _line_builder(JOURNAL_COLUMNS, csv_format)
+    orders = Order.objects.only("merchant_order_id", "serial", "payment_reference")
     batches = iter_batches(rows.prefetch_related(Prefetch("order", orders)), BY_DATE)
     for _, day in groupby(chain.from_iterable(batches), attrgetter("booked_on")):
         for row in sorted(day, key=attrgetter("booked_at")):
@@ -295,54 +306,55 @@ def journal_rows(rows: QuerySet[JournalRow], *, csv_format: CsvFormat) -> Iterat
                 "provider": label_of(row.handler),
                 **({} if row.has_net else {"net": ""}),
             }
-            yield _cells(row, JOURNAL_COLUMNS, csv_format, values)
+            yield line(row, values)
 
 
-def _cells(
-    row: Any, columns: dict[str, str], csv_format: CsvFormat, values: dict[str, str]
-) -> list[str]:
-    """Return a row's cells. `values` supplies the columns that are not attributes of the row."""
-    return [
-        values[attribute] if attribute in values else _cell(row, name, attribute, csv_format)
-        for name, attribute in columns.items()
+def _line_builder(
+    columns: dict[str, str], csv_format: CsvFormat
+) -> Callable[[Any, dict[str, str]], list[str]]:
+    """Return a function from a row and its computed cells, by attribute, to all of its cells."""
+    readers = [(path, _cell_reader(name, path, csv_format)) for name, path in columns.items()]
+    return lambda row, values: [
+        values[attribute] if attribute in values else read(row) for attribute, read in readers
     ]
 
 
-def _cell(row: Any, name: str, attribute: str, csv_format: CsvFormat) -> str:
+def _cell_reader(name: str, attribute: str, csv_format: CsvFormat) -> Callable[[Any], str]:
     if attribute.startswith(("buyer.", "shipping_address.")):
         document, field = attribute.split(".")
-        return (getattr(row, document) or {}).get(field) or ""
-    value = attrgetter(attribute)(row)
+        return lambda row: (getattr(row, document) or {}).get(field) or ""
+    get = attrgetter(attribute)
     if name == "livemode":
-        return LIVEMODE_CELLS[value]
+        return lambda row: LIVEMODE_CELLS[get(row)]
     if name.startswith("amount"):
-        return csv_format.money(value, row.currency)
-    if name in ("mismatch_amount", "mismatch_refunded") and value is not None:
-        return csv_format.money(value, row.mismatch_currency)
+        return lambda row: csv_format.money(get(row), row.currency)
+    if name in ("mismatch_amount", "mismatch_refunded"):
+        return lambda row: (
+            "" if get(row) is None else csv_format.money(get(row), row.mismatch_currency)
+        )
     if attribute.endswith("currency"):
-        return str(value).upper()
-    if isinstance(value, datetime):
-        return csv_format.local_time(value) if name.endswith("_local") else csv_format.time(value)
-    return Figure(value) if isinstance(value, int) else value or ""
+        return lambda row: str(get(row)).upper()
+    format_time = csv_format.local_time if name.endswith("_local") else csv_format.time
+
+    def read(row: Any) -> str:
+        if isinstance(value := get(row), datetime):
+            return format_time(value)
+        return Figure(value) if isinstance(value, int) else value or ""
+
+    return read
 
 
 def csv_lines(rows: Iterable[list[str]], *, separator: str = ",") -> Iterator[bytes]:
-    """Yield the bytes of a CSV file, a row at a time, the byte-order mark before the first one."""
+    """Yield the bytes of a CSV file in chunks of whole rows, after the byte-order mark."""
     yield BYTE_ORDER_MARK
-    line = io.StringIO()
-    write = csv.writer(
-        line, delimiter=separator, lineterminator="\r\n", quoting=csv.QUOTE_ALL
-    ).writerow
-    for row in rows:
-        write(map(safe_cell, row))
-        yield line.getvalue().encode()
-        line.seek(0)
-        line.truncate()
+    for batch in batched(rows, ROWS_PER_CHUNK, strict=False):
+        text = io.StringIO()
+        writer = csv.writer(text, delimiter=separator, lineterminator="\r\n", quoting=csv.QUOTE_ALL)
+        writer.writerows([cell and safe_cell(cell) for cell in row] for row in batch)
+        yield text.getvalue().encode()
 
 
-def iter_batches[
-    Row: (Order, Operation, MutationAttempt, BalanceTransaction, CheckoutSession, JournalRow)
-](rows: QuerySet[Row], order: tuple[str, ...]) -> Iterator[list[Row]]:
+def iter_batches(rows: QuerySet[Any, Any], order: tuple[str, ...]) -> Iterator[list[Any]]:
     """Yield all rows in order, in batches of one query each.
 
     A slow download then holds no cursor or pooled connection, and a large export stays within the

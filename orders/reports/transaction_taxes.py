@@ -8,7 +8,9 @@ from typing import NamedTuple
 
 from django.db.models import Max, QuerySet, Sum
 
-from orders.accounting.refund_records import read_account
+from orders.accounting.order_account import account_of
+from orders.accounting.refund_records import read_refunds
+from orders.accounting.split_refunds import SplitRefund
 from orders.base.inline import Inline
 from orders.base.shares import prorate
 from orders.journal.booked import Booked, booked_movements
@@ -40,6 +42,7 @@ def tax_by_transaction(
     """Return each row's tax by its id. A converted sale whose charge was not reported has none."""
     booked = booked_movements([order.id for order in orders.values()])
     converted = _converted_charges(rows, orders)
+    refunds = read_refunds([order for order in orders.values() if _has_refunds(order)])
     taxes = {}
     for row in rows:
         order = orders.get((row.merchant_id, row.payment))
@@ -50,7 +53,8 @@ def tax_by_transaction(
             if not (charged := converted.get((row.merchant_id, row.payment))):
                 continue
             amount = prorate(order.amount_captured or order.amount_total, gross, charged)
-        known, sign = _match(row, amount, order, booked[order.id]), -1 if row.gross < 0 else 1
+        known = _match(row, amount, order, booked[order.id], refunds[order.id])
+        sign = -1 if row.gross < 0 else 1
         if row.currency != order.currency and row.source and known.reference == row.source:
             amount = known.amount  # the exchange rate has moved since the charge
         tax = sign * min(prorate(known.tax, amount, known.amount), known.tax)
@@ -76,7 +80,17 @@ def later_corrections(
                     yield order, each
 
 
-def _match(row: BalanceTransaction, amount: int, order: Order, booked: list[Booked]) -> _Known:
+def _has_refunds(order: Order) -> bool:
+    return any((order.amount_refunded, order.amount_refund_pending, order.amount_refunded_offline))
+
+
+def _match(
+    row: BalanceTransaction,
+    amount: int,
+    order: Order,
+    booked: list[Booked],
+    refunds: list[SplitRefund],
+) -> _Known:
     """Find a row's movement by its id, or else its amount. Other rows get a share of the sale."""
 
     def of_kind(kind: str) -> list[_Known]:
@@ -91,7 +105,7 @@ def _match(row: BalanceTransaction, amount: int, order: Order, booked: list[Book
     known = of_kind(row.kind)
     if row.kind == Kind.REFUND and not any(each.reference == row.source for each in known):
         # The provider deducts a pending refund, which is not booked yet.
-        pending = (each for each in read_account(order).history if each.is_pending)
+        pending = (each for each in account_of(order, refunds).history if each.is_pending)
         known += [_Known(each.provider_id, each.amount, each.tax) for each in pending]
     matches = [
         *(each for each in known if row.source and each.reference == row.source),

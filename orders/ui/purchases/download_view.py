@@ -2,22 +2,19 @@
 
 from __future__ import annotations
 
-import heapq
-from collections.abc import Iterator
 from dataclasses import replace
-from itertools import chain, islice
-from typing import Any
+from itertools import chain
 
-from django.db.models import Q, QuerySet
+from django.db.models import Q
 from django.http import HttpRequest, HttpResponseBase, HttpResponseNotAllowed
 from django.utils import timezone
 
 from orders.base.inline import page_query_plan
 from orders.models import Order
-from orders.purchases.purchase_lists import listed_purchase, orders_matching, purchase_queries
+from orders.purchases.purchase_lists import orders_matching, purchase_queries
 from orders.reports.csv_columns import ORDER_COLUMNS, SHORT_ORDER_COLUMNS
-from orders.reports.exports import BATCH_SIZE, CsvFormat, iter_batches, purchase_cells
-from orders.search.order_lists import NEWEST_FIRST, shown_with_payment, shown_with_status
+from orders.reports.exports import CsvFormat, purchase_rows
+from orders.search.order_lists import shown_with_payment, shown_with_status
 from orders.search.unindexed import is_index_behind
 from orders.ui.exports import INCOMPLETE_SEARCH, send_file
 from orders.ui.purchases.purchase_filters import PurchaseFilterForm
@@ -60,7 +57,7 @@ def export(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
     merchant_id = form.shop.id if form.shop else ""
     csv_format = CsvFormat(zone=form.time_zone)
     today = timezone.now().astimezone(csv_format.zone)
-    lines = _lines(queries, SHORT_ORDER_COLUMNS if is_short else ORDER_COLUMNS, csv_format)
+    lines = purchase_rows(queries, SHORT_ORDER_COLUMNS if is_short else ORDER_COLUMNS, csv_format)
     if is_incomplete and not is_short:  # programs read the short file, and expect only orders
         lines = chain(lines, [[INCOMPLETE_SEARCH]])
     return send_file(
@@ -74,16 +71,6 @@ def export(request: HttpRequest, viewer: Viewer) -> HttpResponseBase:
         csv_format=csv_format,
         is_search_incomplete=is_incomplete,
     )
-
-
-def _lines(
-    queries: list[QuerySet[Any]], columns: dict[str, str], csv_format: CsvFormat
-) -> Iterator[list[str]]:
-    yield list(columns)
-    streams = [chain.from_iterable(iter_batches(rows, NEWEST_FIRST)) for rows in queries]
-    rows = heapq.merge(*streams, key=lambda row: (row.created_at, row.id), reverse=True)
-    while batch := [listed_purchase(row) for row in islice(rows, BATCH_SIZE)]:
-        yield from purchase_cells(batch, columns=columns, csv_format=csv_format)
 
 
 def _stored_statuses(form: PurchaseFilterForm) -> Q:

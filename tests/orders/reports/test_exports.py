@@ -176,10 +176,10 @@ class TestAFile:
 
         assert len(rows) == 7
         assert set(rows) == ids
-        # Four batch queries (the last is empty), plus states and holds for the other three.
+        # Four batch queries (the last is empty), plus rows, states and holds for the other three.
         assert (
             len([query for query in captured.captured_queries if "orders_order" in query["sql"]])
-            == 10
+            == 13
         )
 
     def test_exports_operations_and_audit_entries(self, acme: Shop, stripe: SandboxControl) -> None:
