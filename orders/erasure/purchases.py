@@ -2,14 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+import json
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
+from itertools import batched
 from typing import Any
 
+from django.db import connection
 from django.db.models import Model, QuerySet
 
 from idempotency.models import IdempotencyRecord
 from orders.models import CheckoutSession, Operation, Order
+
+BATCH_SIZE = 1000  # rows that one statement changes
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -38,6 +44,14 @@ class Purchases:
         operation_ids = [row.id for row in self.operations]
         return [*self.checkout_ids, *self.order_ids, *operation_ids, *self.budget_ids]
 
+    def charges_by(self, field: str) -> defaultdict[str, list[Operation]]:
+        """Return the charges by their `order_id` or `checkout_id`."""
+        charges = defaultdict(list)
+        for operation in self.operations:
+            if operation.type == Operation.Type.CHARGE:
+                charges[getattr(operation, field)].append(operation)
+        return charges
+
     def only(self, checkout_ids: set[str]) -> Purchases:
         return Purchases(
             merchant_id=self.merchant_id,
@@ -63,6 +77,8 @@ def lock_purchases(merchant_id: str, checkout_ids: set[str]) -> Purchases:
     checkout_of = {checkout.id: checkout for checkout in checkouts}
     for operation in locked_operations:
         operation.checkout = checkout_of[operation.subject_id]
+    for order in orders:
+        order.checkout = checkout_of[order.checkout_id]
     return Purchases(
         merchant_id=merchant_id,
         checkouts=checkouts,
@@ -77,12 +93,39 @@ def locked[Row: Model](rows: QuerySet[Row]) -> list[Row]:
 
 def rewrite[Row: Model](rows: Iterable[Row], fields_for: Callable[[Row], dict[str, Any]]) -> int:
     """Give each row and its object the fields that differ; return how many rows changed."""
-    count = 0
+    changes: dict[tuple[type[Model], tuple[str, ...]], list[Row]] = defaultdict(list)
     for row in rows:
         fields = {
             name: value for name, value in fields_for(row).items() if value != getattr(row, name)
         }
         if fields:
-            count += type(row)._base_manager.filter(pk=row.pk).update(**fields)
             vars(row).update(fields)
-    return count
+            changes[type(row), tuple(fields)].append(row)
+    return sum(
+        _update(batch, names)
+        for (_, names), changed in changes.items()
+        for batch in batched(changed, BATCH_SIZE, strict=False)
+    )
+
+
+def _update(rows: Sequence[Model], names: tuple[str, ...]) -> int:
+    """Save these fields in one statement. `bulk_update` is slower than a query for each row."""
+    meta: Any = rows[0]._meta
+    columns = {meta.get_field(name).column: name for name in names}
+    values = [
+        {meta.pk.column: row.pk} | {column: getattr(row, name) for column, name in columns.items()}
+        for row in rows
+    ]
+    assignments = ", ".join(f'"{column}" = erased."{column}"' for column in columns)
+    with connection.cursor() as cursor:
+        cursor.execute(
+            f"UPDATE {meta.db_table} AS stored SET {assignments}"  # noqa: S608 (the model's names)
+            f" FROM json_populate_recordset(NULL::{meta.db_table}, %s::text::json) AS erased"
+            f" WHERE stored.{meta.pk.column} = erased.{meta.pk.column}",
+            [json.dumps(values, default=_literal)],
+        )
+        return int(cursor.rowcount)
+
+
+def _literal(value: object) -> str:
+    return f"\\x{value.hex()}" if isinstance(value, bytes) else str(value)

@@ -1,6 +1,6 @@
 """Remove a buyer's personal data from JSON documents and texts. No database access.
 
-The SQL function `without_personal_data` lists the fields that an erasure may change in a stored
+The SQL function `personal_fields` lists the fields that an erasure may change in a stored
 response or event. A field that is added here needs a migration that adds it there.
 """
 
@@ -30,20 +30,25 @@ IDENTIFYING = ("email", "name", "full_name", "phone", "phone_number", *STREETS)
 MIN_IDENTIFYING_LENGTH = 4
 
 
-def identifying_values(document: Any, *, is_personal: bool = False) -> Iterator[str]:
+def identifying_values(document: Any) -> Iterator[str]:
     """Yield the emails, names, phone numbers, streets and customer IDs in a document."""
+    for name, value in dict.fromkeys(_identifying_fields(document)):  # parse each email once
+        yield from spellings(value) if name == "email" else [value]
+
+
+def _identifying_fields(document: Any, *, is_personal: bool = False) -> Iterator[tuple[str, str]]:
     if isinstance(document, list):
         for item in document:
-            yield from identifying_values(item, is_personal=is_personal)
+            yield from _identifying_fields(item, is_personal=is_personal)
     elif isinstance(document, dict):
         for name, value in document.items():
             if name == "provider_customers" and isinstance(value, dict):
-                yield from value.values()
+                yield from ((name, customer) for customer in value.values())
             elif is_personal and name in IDENTIFYING and isinstance(value, str):
-                yield from spellings(value) if name == "email" else [value]
+                yield name, value
             elif name != "metadata":
                 is_contact = name in ("buyer", "fulfillment_details", *ADDRESSES)
-                yield from identifying_values(value, is_personal=is_personal or is_contact)
+                yield from _identifying_fields(value, is_personal=is_personal or is_contact)
 
 
 def without_digits(card: dict[str, Any]) -> dict[str, Any]:

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from idempotency.statements import fetch_all
-from orders.erasure.purchases import Purchases
-from orders.models import CheckoutSession, NameWord, Operation, Order
+from orders.erasure.purchases import Purchases, rewrite
+from orders.models import CheckoutSession, NameWord, Order
 from orders.search.searchable_fields import checkout_search, order_search
 from orders.search_words import names_in
 
@@ -20,16 +20,17 @@ SELECT word FROM orders_nameword, CAST(quote_literal(word) AS tsquery) AS term W
 
 def rebuild_search_vectors(purchases: Purchases) -> None:
     """Replace the terms with those of the erased rows. Their locks keep indexers away."""
-    charges = [row for row in purchases.operations if row.type == Operation.Type.CHARGE]
-    charge_of = {charge.order_id: charge for charge in charges}
-    for order in purchases.orders:
-        terms = order_search(order, charge_of.get(order.id))
-        Order.objects.filter(id=order.id).update(search=terms)
-    for checkout in purchases.checkouts:
-        if checkout.search is not None:
-            attempts = [charge for charge in charges if charge.checkout_id == checkout.id]
-            terms = " ".join(checkout_search(checkout, charge) for charge in [None, *attempts])
-            CheckoutSession.objects.filter(id=checkout.id).update(search=terms)
+    of_order, of_checkout = purchases.charges_by("order_id"), purchases.charges_by("checkout_id")
+
+    def order_terms(order: Order) -> dict[str, str]:
+        return {"search": order_search(order, next(reversed(of_order[order.id]), None))}
+
+    def checkout_terms(checkout: CheckoutSession) -> dict[str, str]:
+        attempts = [None, *of_checkout[checkout.id]]
+        return {"search": " ".join(checkout_search(checkout, charge) for charge in attempts)}
+
+    rewrite(purchases.orders, order_terms)
+    rewrite([row for row in purchases.checkouts if row.search is not None], checkout_terms)
 
 
 def delete_unused_names(texts: Iterable[str]) -> int:
