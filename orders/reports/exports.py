@@ -100,7 +100,7 @@ REVERSED = {
     "error_message": "The refund bounced: the money returned to the merchant's balance.",
 }
 LIVEMODE_CELLS = {True: "true", False: "false", None: ""}
-BATCH_SIZE = 1_000  # rows per query
+BATCH_SIZE = 2_000  # rows per query
 ROWS_PER_CHUNK = 100  # each chunk of a response costs a write
 # Characters that start a spreadsheet formula, in ASCII and full-width forms.
 _FORMULA = "=+-@|%\uff1d\uff0b\uff0d\uff20"
