@@ -57,7 +57,8 @@ AFTER = [
     PERSONAL_FIELDS,
     COMPARISON,
     IS_ERASURE.format(f"NOT differs_beyond_personal_data({', '.join(DOCUMENTS)})"),
-    "DROP FUNCTION without_personal_data",
+    # Only `is_erasure` called it, so the previous release keeps working.
+    "-- squawk-ignore ban-drop-function\nDROP FUNCTION without_personal_data",
 ]
 BEFORE = [
     import_module("orders.migrations.0263_buyer_notes").AFTER,
