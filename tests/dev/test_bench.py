@@ -14,7 +14,6 @@ from pathlib import Path
 import pytest
 
 from sarvex.dev.bench.load import Result
-from sarvex.dev.bench.page_requests import MERCHANT_PAGES, STAFF_PAGES
 from sarvex.dev.bench.phases import Figures
 from sarvex.dev.bench.targets import targets
 from sarvex.dev.bench.whole_stack import AGENT, MERCHANT, Cost, Latency, Measurements
@@ -34,8 +33,6 @@ HEADLINE = (
     r"idle memory \(PSS\), web and background",
 )
 LINES = (
-    r"^idle stack: [\d.]+% of a core \(web .*, beat .*, PostgreSQL .*\)$",
-    r"^burst of 50, .* 50 answers, 49 replays, 1 charge",
     *(
         rf"^{target}  +[+-]?\d.*  (met|missed)$"
         for target in (
@@ -55,37 +52,12 @@ LINES = (
             "web memory growth since request 20",
         )
     ),
-    r"^fresh keys +[\d.]+ +[\d.]+ +[\d.]+ +[\d.]+ +[+-][\d.]+ +[\d.]+ +[\d.]+ +[+-][\d.]+ +0$",
-    r"^outbox, 2 worker processes: \d+ deliveries/s",
-    r"^outbox lag under 200 completes/s: .* 0 errors\)$",
-    r"^outbox lag under the events alone of 200 completes/s: .* \(\d+/s reached\)$",
-    r"^webhooks, 2 processes: \d+ deliveries/s to 50 shops",
-    r"^webhooks' lag at \d+ events/s: .*; beside a dead shop: .* times\)$",
-    r"^order paid in the store, alone: p50 .* 5 orders at [\d.]+/s$",
-    r"^order paid in the store, beside a hanging store: p50 .* 5 orders at [\d.]+/s$",
-    r"^completion, merchant-priced: .* [1-9]\d*/s, 0 errors$",
-    r"^completion, catalogue-priced: [\d.]+ ms CPU \([+-][\d.]+%\), [1-9]\d*/s, 0 errors$",
-    r"^import of 1,000 products: [\d.]+ s, [1-9]\d* progress lines, at most [\d.]+ s apart$",
-    r"^import of ten times the products: [\d.]+ times as long",
-    *(
-        rf"^completion, {name}: [\d.]+ ms CPU \([+-][\d.]+%, target: \+20%\), 0 errors$"
-        for name in ("MCP", "UCP", "UCP over MCP", "ACP")
-    ),
-    r"^purchase, paced, new mandate: [\d.]+ ms CPU \([+-][\d.]+%\), \d+/s, 0 errors$",
-    r"^purchase, saturated, 100 reservations: .* 0 errors$",
-    r"^card authorisations on one card, paced: .* [1-9]\d*/s, 0 not approved$",
-    # On a busy machine, a saturated card's lock times out, which declines by design.
-    r"^card authorisations on one card, saturated: .* [1-9]\d*/s, \d+ not approved$",
 )
-
-
-PAGE = r"(?m)^ +\d+ +\d+  (/.+)$"
 
 
 def bench(home: Path, *arguments: str) -> str:
     """Run the benchmark and return its output."""
     others = {"DATABASE_URL", "REDIS_URL", "STRIPE_API_BASE", "DJANGO_SETTINGS_MODULE"}
-    others.add("SARVEX_REDIS_TIMEOUT")  # the benchmark has a Redis that hangs
     environment = {name: value for name, value in os.environ.items() if name not in others}
     result = subprocess.run(
         [sys.executable, "-m", "sarvex.dev.bench", *arguments],
@@ -161,21 +133,3 @@ class TestBench:
         closing = printed.partition("\nspeed target ")[2].splitlines()[1:]
         for name, line in zip(HEADLINE, closing[: len(HEADLINE)], strict=True):
             assert re.fullmatch(rf"{name}  +(\d.*  (met|missed)|idemkit is not installed.*)", line)
-
-    def test_times_every_page_and_reuses_a_kept_database(self, tmp_path: Path) -> None:
-        printed = bench(tmp_path, "--pages", "100", "--tiny", "--keep")
-        again = bench(tmp_path, "--pages", "100", "--tiny", "--keep", "--only", "^/orders/team")
-
-        one_merchant, five_merchants = (
-            set(re.findall(PAGE, part)) for part in printed.split("merchants: 5\n")
-        )
-        assert one_merchant > {
-            *MERCHANT_PAGES,
-            *STAFF_PAGES,
-            "/orders/setup",
-            "/orders/{order}",
-            "/admin/",
-        }
-        assert five_merchants == {page for page in one_merchant if page.startswith("/admin/")}
-        assert "reusing 100 purchases" in again
-        assert re.findall(PAGE, again)[0] == "/orders/team"

@@ -20,8 +20,6 @@ from sarvex.dev.bench.stack import Server, Stack
 from sarvex.dev.errors import DevError
 
 MERCHANT = "bench"
-ACCOUNT = "sk_test_bench"
-WEBHOOK_SECRET = "whsec_bench"  # noqa: S105 (for the sandbox)
 AMOUNT = 3500
 LINE_ITEMS = [{"sku": "TEE-M", "name": "Black tee", "quantity": 2, "unit_amount": 1500}]
 BUYER = {"email": "buyer@example.com", "name": "A Buyer"}
@@ -80,7 +78,6 @@ class Workloads:
             printed = stack.manage(
                 *("create_merchant", merchant, "--name", "Bench", "--currency", "usd", "--json"),
                 *("--stripe-secret-key", self.account, "--skip-key-check"),
-                *("--stripe-webhook-secret", WEBHOOK_SECRET),
             )
         self.database = psycopg.connect(stack.database_url, autocommit=True)
         self.redis = redis.Redis.from_url(stack.redis_url)
@@ -124,9 +121,9 @@ class Workloads:
         tables = sql.SQL(", ").join(sql.Identifier(name) for (name,) in rows)
         self.database.execute(sql.SQL("VACUUM ANALYZE {}").format(tables))
 
-    def fresh(self, mandate: str = "") -> Iterator[bytes]:
+    def fresh(self) -> Iterator[bytes]:
         """Yield a completion request for each open checkout, each with a new key."""
-        body = json.dumps({**PAYMENT, "mandate": mandate} if mandate else PAYMENT).encode()
+        body = json.dumps(PAYMENT).encode()
         while self._open:
             checkout_id = self._open.popleft()
             headers = {

@@ -11,7 +11,6 @@ from urllib.parse import quote_plus
 
 import requests
 
-from sarvex.dev.bench.catalogue import ARTICLES, COLOURS
 from sarvex.dev.bench.goods import Workloads
 from sarvex.dev.bench.load import Result, run_load
 from sarvex.dev.bench.sizes import Size
@@ -23,6 +22,8 @@ COLUMNS = (
     "merchant_id, sku, name, description, options, category, brand, unit_amount, is_active,"
     " image_url"
 )
+COLOURS = ("Black", "White", "Navy", "Olive", "Rust", "Sand", "Teal")
+ARTICLES = ("tee", "mug", "poster", "cap", "notebook", "tote bag", "hoodie", "pen", "lamp", "sock")
 SIZES = ("S", "M", "L")
 STYLES = ("Classic", "Vintage", "Everyday", "Travel", "Studio", "Garden", "Coastal", "Urban")
 # The first sentence is in half of the descriptions, the second in a quarter, and so on.
@@ -97,7 +98,7 @@ class Searches:
 
 
 def measure(stack: Stack, web: Server, size: Size) -> Searches:
-    goods, count = Workloads(stack, MERCHANT), 10 * size.products
+    goods, count = Workloads(stack, MERCHANT), size.products
     with goods.database.cursor().copy(f"COPY orders_product ({COLUMNS}) FROM STDIN") as copy:
         for row in _products(count):
             copy.write_row(row)

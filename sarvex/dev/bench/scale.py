@@ -9,10 +9,11 @@ import psycopg
 
 from sarvex.dev.bench.goods import MAX_PER_SECOND, Workloads
 from sarvex.dev.bench.load import Result, run_load
-from sarvex.dev.bench.page_requests import MERCHANT
 from sarvex.dev.bench.sizes import Size
 from sarvex.dev.bench.stack import TWO_BY_FOUR, Server, Stack
 from sarvex.dev.console import print_status
+
+MERCHANT = "seeded"
 
 
 @dataclass

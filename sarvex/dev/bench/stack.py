@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-import json
 import os
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
-from typing import Any
 from urllib.parse import urlsplit, urlunsplit
 
 import psutil
@@ -49,13 +47,6 @@ class Stack:
     def manage(self, *arguments: str) -> str:
         """Run a command of `manage.py` and return what it printed."""
         return self.python("manage.py", *arguments)
-
-    def call(self, function: str, *arguments: object) -> Any:
-        """Call a `module.function` of this package in the stack's Django, and return its result."""
-        module = function.partition(".")[0]
-        imports = f"import json; from {__package__} import {module}"
-        code = f"{imports}; print(json.dumps({function}(*{arguments!r})))"
-        return json.loads(self.manage("shell", "-c", code).splitlines()[-1])
 
     def python(self, *arguments: str) -> str:
         """Run Python with the stack's settings and return what it printed."""
@@ -172,17 +163,16 @@ class Server(Process):
 
     def wait(self, path: str) -> None:
         """Wait until the path returns 200."""
-        error = f"timed out waiting for a 200 on port {self.port} at {path}"
-        wait_until(lambda: ports.is_ready(self.port, path), error, timeout=READY_TIMEOUT)
+        deadline = time.monotonic() + READY_TIMEOUT
+        while not ports.is_ready(self.port, path):
+            if time.monotonic() > deadline:
+                raise DevError(f"timed out waiting for a 200 on port {self.port} at {path}")
+            time.sleep(0.1)
 
 
 @contextmanager
-def stack(home: Path, *, keep_as: str = "", tree: Path = servers.CHECKOUT) -> Iterator[Stack]:
-    """Run this home's servers with a new, migrated database until the block ends.
-
-    With `keep_as`, the database has that suffix and is reused if it exists.
-    """
-    name = f"{DATABASE}_{keep_as}" if keep_as else DATABASE
+def stack(home: Path, *, tree: Path = servers.CHECKOUT) -> Iterator[Stack]:
+    """Run this home's servers with a new, migrated database until the block ends."""
     for log in (server_paths(home).logs).glob("*.log"):
         log.unlink()
     (home / "sandbox.json").unlink(missing_ok=True)  # the payments of earlier runs
@@ -190,11 +180,9 @@ def stack(home: Path, *, keep_as: str = "", tree: Path = servers.CHECKOUT) -> It
     path = f"{Path(sys.executable).parent}{os.pathsep}{os.environ.get('PATH', os.defpath)}"
     try:
         with psycopg.connect(started.database_url, autocommit=True) as connection:
-            if not keep_as:
-                connection.execute(f"DROP DATABASE IF EXISTS {name} WITH (FORCE)")
-            with suppress(psycopg.errors.DuplicateDatabase):
-                connection.execute(f"CREATE DATABASE {name}")
-        url = _url_of(started.database_url, name)
+            connection.execute(f"DROP DATABASE IF EXISTS {DATABASE} WITH (FORCE)")
+            connection.execute(f"CREATE DATABASE {DATABASE}")
+        url = _url_of(started.database_url, DATABASE)
         environment = {
             **os.environ,
             "SARVEX_HOME": str(home),
@@ -214,8 +202,7 @@ def stack(home: Path, *, keep_as: str = "", tree: Path = servers.CHECKOUT) -> It
             home, environment, started.database_url, url, started.redis_url, processes, tree
         )
         running.manage("migrate", "--no-input")
-        if not keep_as:
-            running.clone(EMPTY)
+        running.clone(EMPTY)
         yield running
     finally:
         servers.stop(home)
@@ -223,14 +210,3 @@ def stack(home: Path, *, keep_as: str = "", tree: Path = servers.CHECKOUT) -> It
 
 def _url_of(server_url: str, database: str) -> str:
     return urlunsplit(urlsplit(server_url)._replace(path=f"/{database}"))
-
-
-def wait_until(
-    is_done: Callable[[], bool], error: str, *, timeout: float = 600.0, interval: float = 0.1
-) -> None:
-    """Poll until `is_done`, or raise `DevError` with this message. Times are in seconds."""
-    deadline = time.monotonic() + timeout
-    while not is_done():
-        if time.monotonic() > deadline:
-            raise DevError(error)
-        time.sleep(interval)
