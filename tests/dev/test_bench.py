@@ -12,8 +12,15 @@ from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
+from django.conf import settings
+from django.urls import get_resolver, path
 
+from orders.api.mcp.server import SERVER
+from orders.api.ucp import tools as ucp_tools
+from sarvex.dev.bench.features.report import Comparison, Reading
+from sarvex.dev.bench.features.rows import all_rows, missing_routes
 from sarvex.dev.bench.load import Result
+from sarvex.dev.bench.memory import MIB
 from sarvex.dev.bench.phases import Figures
 from sarvex.dev.bench.targets import targets
 from sarvex.dev.bench.whole_stack import AGENT, MERCHANT, Cost, Latency, Measurements
@@ -53,6 +60,7 @@ LINES = (
         )
     ),
 )
+FEATURE = r"(?m)^ *[\d.]+ .*? ((?:GET|POST|FORM|MCP|UCP|JOB) .+)$"
 
 
 def bench(home: Path, *arguments: str) -> str:
@@ -114,6 +122,57 @@ class TestTargets:
         ]
 
 
+class TestFeatureList:
+    """Add what is missing to `sarvex/dev/bench/features/requests.toml`."""
+
+    def test_has_every_route_or_a_reason_to_leave_it_out(self):
+        assert missing_routes() == []
+
+    def test_gains_a_new_page_and_misses_one_with_an_unknown_id(self, monkeypatch):
+        new = [path(route, print) for route in ("orders/gifts", "orders/gifts/<gift_id>")]
+        resolver = get_resolver()
+        monkeypatch.setattr(resolver, "url_patterns", [*resolver.url_patterns, *new])
+
+        assert "GET /orders/gifts" in {row.name for row in all_rows()}
+        assert missing_routes() == ["/orders/gifts/{gift_id}"]
+
+    @pytest.mark.parametrize(
+        ("kind", "names"),
+        [
+            ("MCP", {tool.name for tool in SERVER.tools}),
+            ("UCP", {tool.name for tool in ucp_tools.SERVER.tools}),
+            (
+                "JOB",
+                {
+                    "reconciliation",
+                    *(job["task"] for job in settings.CELERY_BEAT_SCHEDULE.values()),
+                },
+            ),
+        ],
+    )
+    def test_has_every_tool_and_periodic_task(self, kind, names):
+        assert {row.target for row in all_rows() if row.kind == kind} == names
+
+
+class TestFeatureTable:
+    @pytest.mark.parametrize(
+        ("grows_with", "large", "misses"),
+        [
+            ("nothing", Reading(0.05, 22, MIB, is_page=True), []),
+            ("nothing", Reading(0.2, 20, MIB, is_page=True), ["GROWS"]),
+            ("nothing", Reading(0.04, 20, 5 * MIB, is_page=True), ["GROWS"]),
+            ("orders", Reading(0.4, 200, 10 * MIB, is_page=False), []),
+            ("orders", Reading(4.0, 20, MIB, is_page=False), ["GROWS"]),
+            ("lines", Reading(0.4, 20, MIB, is_page=True), ["SLOW"]),
+            ("lines", Reading(0.1, 110, MIB, is_page=True), ["GROWS"]),
+        ],
+    )
+    def test_marks_growth_beyond_the_job_and_slow_pages(self, grows_with, large, misses):
+        small = Reading(0.04, 20, MIB, is_page=large.is_page)
+
+        assert Comparison("GET /", grows_with, small, large).misses == misses
+
+
 # Many processes start, one after the other, beside other tests: no time is asserted.
 @pytest.mark.full_proof
 class TestBench:
@@ -133,3 +192,12 @@ class TestBench:
         closing = printed.partition("\nspeed target ")[2].splitlines()[1:]
         for name, line in zip(HEADLINE, closing[: len(HEADLINE)], strict=True):
             assert re.fullmatch(rf"{name}  +(\d.*  (met|missed)|idemkit is not installed.*)", line)
+
+    @pytest.mark.timeout(900)
+    def test_measures_every_feature_and_reuses_the_seeded_databases(self, tmp_path: Path) -> None:
+        printed = bench(tmp_path, "--features", "--tiny")
+        again = bench(tmp_path, "--features", "--tiny", "--only", "^GET /orders/team$")
+
+        assert set(re.findall(FEATURE, printed)) == {row.name for row in all_rows()}, printed
+        assert "reusing 1,000 purchases" in again
+        assert re.findall(FEATURE, again) == ["GET /orders/team"]

@@ -67,7 +67,7 @@ def _whole_stack(stack: Stack, size: Size, names: Collection[str]) -> Figures:
     """Measure the targets that need whole installations, while nothing else runs."""
     if not WHOLE_STACK.intersection(names):
         return Figures()
-    with progress("measuring whole purchases"), _sandbox(stack) as sandbox:
+    with progress("measuring whole purchases"), running_sandbox(stack) as sandbox:
         measured = whole_stack.measure(stack, sandbox, size, with_latency="latency" in names)
     return Figures(purchases=measured)
 
@@ -104,7 +104,7 @@ def _targets(
 
 
 @contextmanager
-def _sandbox(stack: Stack) -> Iterator[Server]:
+def running_sandbox(stack: Stack) -> Iterator[Server]:
     with stack.running("sandbox", "sandbox") as sandbox:
         sandbox.wait("/healthz")
         stack.environment["STRIPE_API_BASE"] = sandbox.url
@@ -116,6 +116,6 @@ def _sandbox(stack: Stack) -> Iterator[Server]:
 def _service(stack: Stack) -> Iterator[Service]:
     """Run the web server with its own settings, and the sandbox that it charges at."""
     goods = Workloads(stack)
-    with _sandbox(stack) as sandbox, stack.running("web", "web") as web:
+    with running_sandbox(stack) as sandbox, stack.running("web", "web") as web:
         web.wait("/readyz")
         yield goods, web, sandbox

@@ -7,8 +7,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import accumulate, product
 from random import Random
+from typing import Any
 from urllib.parse import quote_plus
 
+import psycopg
 import requests
 
 from sarvex.dev.bench.goods import Workloads
@@ -99,9 +101,7 @@ class Searches:
 
 def measure(stack: Stack, web: Server, size: Size) -> Searches:
     goods, count = Workloads(stack, MERCHANT), size.products
-    with goods.database.cursor().copy(f"COPY orders_product ({COLUMNS}) FROM STDIN") as copy:
-        for row in _products(count):
-            copy.write_row(row)
+    add_products(goods.database, MERCHANT, count)
     goods.vacuum()
     # The API refuses an empty `q`.
     paths = {
@@ -123,6 +123,12 @@ def measure(stack: Stack, web: Server, size: Size) -> Searches:
     return Searches(count, results)
 
 
+def add_products(database: psycopg.Connection[Any], merchant: str, count: int) -> None:
+    with database.cursor().copy(f"COPY orders_product ({COLUMNS}) FROM STDIN") as copy:
+        for row in _products(count):
+            copy.write_row((merchant, *row))
+
+
 def _products(count: int) -> Iterator[tuple[object, ...]]:
     """Descriptions are filled with made-up words, of which a few are common and most are rare."""
     random = Random(0)  # noqa: S311
@@ -136,7 +142,6 @@ def _products(count: int) -> Iterator[tuple[object, ...]]:
             *random.choices(words, cum_weights=weights, k=DESCRIPTION_WORDS),
         ]
         yield (
-            MERCHANT,
             f"{article[:3].upper()}-{number:07}",
             f"{random.choice(STYLES)} {random.choice(words)} {article} - {colour}, {size}",
             " ".join(description),

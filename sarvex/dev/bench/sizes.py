@@ -2,7 +2,23 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import astuple, dataclass
+
+FACTOR = 10  # between the feature table's two sizes
+
+
+@dataclass(frozen=True)
+class Volume:
+    """The data at one size of the feature table."""
+
+    orders: int = 3_000
+    lines: int = 10  # of an order
+    refunds: int = 5  # of an order
+    products: int = 1_000
+    recent: int = 50  # one buyer's purchases at the sandbox, and the rows of a bulk shipment
+
+    def larger(self) -> Volume:
+        return Volume(*(FACTOR * count for count in astuple(self)))
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -22,6 +38,8 @@ class Size:
     memory_early: int  # requests before the first memory reading
     memory_late: int  # and before the second
     products: int  # in the catalogue that `search` reads
+    volume: Volume = Volume()  # the smaller size of the feature table
+    repeats: int = 3  # of each of its rows
 
 
 FULL = Size(
@@ -68,4 +86,6 @@ TINY = Size(
     memory_early=20,
     memory_late=60,
     products=1_000,
+    volume=Volume(orders=100, lines=2, refunds=1, products=70, recent=2),
+    repeats=1,
 )
