@@ -10,7 +10,7 @@ from audit.carry_over import carried_spans
 from audit.chain import FIELDS, entries_between
 from audit.legacy import check_seals, last_seal
 from audit.models import Link, MutationAttempt
-from audit.proofs import canonical_json, leaf_of, path_of, serialize_entry
+from audit.proofs import canonical_json, leaf_of, paths_of, serialize_entry
 from audit.prune import pruned_through
 
 LINK_FIELDS = [field.attname for field in Link._meta.concrete_fields]
@@ -53,12 +53,13 @@ def _has_broken_seal(link: Link, entries: list[MutationAttempt]) -> bool:
 def _export_with_proofs(link: Link, ids: set[int]) -> list[dict[str, Any]]:
     """Export the link's entries with these ids, each with its Merkle path."""
     leaves: list[bytes] = []
-    selected: list[tuple[int, dict[str, Any]]] = []
+    selected: dict[int, dict[str, Any]] = {}
     for entry in entries_between(link.first_id - 1, link.last_id):
         if entry["id"] in ids:
-            selected.append((len(leaves), entry))
+            selected[len(leaves)] = entry
         leaves.append(leaf_of(serialize_entry(entry)))
-    return [_export_entry(entry, link.number, path_of(leaves, index)) for index, entry in selected]
+    paths = paths_of(leaves, selected)
+    return [_export_entry(entry, link.number, paths[index]) for index, entry in selected.items()]
 
 
 def _export_entry(

@@ -8,7 +8,7 @@ reveals nothing about the other entries.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import UTC, datetime
 from hashlib import sha256
 from typing import Any
@@ -40,16 +40,17 @@ def root_of(leaves: Sequence[bytes]) -> str:
     return nodes[0].hex()
 
 
-def path_of(leaves: Sequence[bytes], index: int) -> Path:
-    """Return the inclusion proof of the leaf at `index`."""
-    path: Path = []
-    nodes = leaves
+def paths_of(leaves: Sequence[bytes], indexes: Iterable[int]) -> dict[int, Path]:
+    """Return the inclusion proof of each of these leaves. The tree is hashed once for all."""
+    paths: dict[int, Path] = {index: [] for index in indexes}
+    nodes, level = leaves, 0
     while len(nodes) > 1:
-        sibling = index ^ 1
-        if sibling < len(nodes):
-            path.append((LEFT if sibling < index else RIGHT, nodes[sibling].hex()))
-        nodes, index = _parents(nodes), index // 2
-    return path
+        for index, path in paths.items():
+            sibling = (index >> level) ^ 1
+            if sibling < len(nodes):
+                path.append((RIGHT if sibling % 2 else LEFT, nodes[sibling].hex()))
+        nodes, level = _parents(nodes), level + 1
+    return paths
 
 
 def root_from_path(leaf: bytes, path: Path) -> str:

@@ -7,9 +7,10 @@ from hashlib import sha256
 
 import pytest
 
+from audit import proofs
 from audit.chain import seal_audit_log
 from audit.evidence import export_entries
-from audit.proofs import leaf_of, path_of, problems, root_from_path, root_of
+from audit.proofs import leaf_of, paths_of, problems, root_from_path, root_of
 from tests.audit.factories import a_saved_entry
 from tests.audit.forgeries import verified
 
@@ -21,11 +22,11 @@ class TestMerkleTree:
     @pytest.mark.parametrize("count", [1, 2, 3, 5, 8, 13])
     def test_proves_each_of_its_leaves_and_no_other(self, count: int) -> None:
         leaves = [leaf_of(bytes([number])) for number in range(count)]
-        root = root_of(leaves)
+        root, paths = root_of(leaves), paths_of(leaves, range(count))
 
         for index, leaf in enumerate(leaves):
-            assert root_from_path(leaf, path_of(leaves, index)) == root
-            assert root_from_path(leaf_of(b"another"), path_of(leaves, index)) != root
+            assert root_from_path(leaf, paths[index]) == root
+            assert root_from_path(leaf_of(b"another"), paths[index]) != root
 
     def test_follows_rfc_9162(self) -> None:
         """With three leaves, the first two share an inner node."""
@@ -36,6 +37,15 @@ class TestMerkleTree:
 
 
 class TestInclusionProof:
+    def test_hashes_a_links_tree_once_for_all_of_its_entries(self, monkeypatch) -> None:
+        entries, hashed = [a_saved_entry() for _ in range(8)], []
+        seal_audit_log()
+        monkeypatch.setattr(proofs, "sha256", lambda text: hashed.append(text) or sha256(text))
+
+        export_entries(entries)
+
+        assert len(hashed) == 8 + 7  # the leaves and the inner nodes
+
     def test_verifies_after_a_json_round_trip(self) -> None:
         entries = [a_saved_entry() for _ in range(5)]
         seal_audit_log()
