@@ -7,6 +7,8 @@ refunds and disputes are stored as `ExternalMovement` rows and counted in the or
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+from copy import copy
 from datetime import datetime
 
 import structlog
@@ -145,7 +147,9 @@ def _apply(
     reversals = {
         (reversal.kind, reversal.reference): reversal for reversal in payment.reversals
     }.values()
-    matches = [(_matching_refund(order, reversal), reversal) for reversal in reversals]
+    refunds = order.operations.filter(type=Operation.Type.REFUND).order_by("-retry_count")
+    # Each match has its own copy, so that applying one does not change how another is decided.
+    matches = [(copy(_matching_refund(refunds, reversal)), reversal) for reversal in reversals]
     # Failures first: a refund counted together with its replacement could look like a full refund.
     matches.sort(key=lambda match: match[1].status != "failed")
     rows = _apply_status(order, payment, origin=origin)
@@ -220,16 +224,15 @@ def _voided_by_us(order: Order) -> bool:
     return order.operations.filter(type=Operation.Type.VOID, submitted_at__isnull=False).exists()
 
 
-def _matching_refund(order: Order, reversal: Reversal) -> Operation | None:
+def _matching_refund(refunds: Iterable[Operation], reversal: Reversal) -> Operation | None:
     """Find a reversal's refund operation by provider reference, or else by operation id.
 
-    Returns the newest attempt. An operation that succeeded with a different reference is no match.
+    `refunds` has the newest attempt first. One that succeeded with another reference is no match.
     """
-    refunds = order.operations.filter(type=Operation.Type.REFUND).order_by("-retry_count")
-    by_reference = refunds.filter(reference=reversal.reference).exclude(reference="").first()
-    if by_reference is not None or not reversal.operation_id:
+    referenced = (refund for refund in refunds if refund.reference == reversal.reference != "")
+    if (by_reference := next(referenced, None)) or not reversal.operation_id:
         return by_reference
-    by_operation_id = refunds.filter(root_id=reversal.operation_id).first()
+    by_operation_id = next((row for row in refunds if row.root_id == reversal.operation_id), None)
     if by_operation_id is None or by_operation_id.status != Operation.Status.SUCCEEDED:
         return by_operation_id
     return None if by_operation_id.reference else by_operation_id

@@ -2,6 +2,9 @@
 
 from datetime import timedelta
 
+from django.db import connection
+from django.test.utils import CaptureQueriesContext
+
 from orders.clock import database_now
 from orders.models import Merchant, Order
 from orders.payments.sync import provider_changes
@@ -55,3 +58,15 @@ def test_an_unsent_refund_is_retried_only_after_its_payment_was_read(acme, strip
 
     assert retry.status == 503
     assert stripe.summary(acme.account).refunds == 0
+
+
+def test_the_queries_of_a_sync_do_not_grow_with_the_orders_refunds(acme):
+    order_id, counts = acme.bought(), []
+    for amounts in ([100], [200, 300, 400]):
+        for amount in amounts:
+            assert acme.order_action(order_id, "refund", {"amount": amount}).status == 200
+        with CaptureQueriesContext(connection) as queries:
+            assert sync(order_id) == provider_changes.NO_CHANGES
+        counts.append(sum('FROM "orders_operation"' in query["sql"] for query in queries))
+
+    assert counts[0] == counts[1] > 0
