@@ -31,11 +31,13 @@ def shared_number_warnings(planned: Collection[tuple[Order, str | None]]) -> dic
             users[plain_number(parcel["tracking_number"])][order.id] = order
     for order, number in new:
         users[number][order.id] = order
-    recipients = {key: _recipient(row) for rows in users.values() for key, row in rows.items()}
+    shared = {number: rows for number, rows in users.items() if len(rows) > 1}
+    recipients = {key: _recipient(row) for rows in shared.values() for key, row in rows.items()}
     others: dict[str, dict[str, Order]] = defaultdict(dict)
     for order, number in new:
-        own = recipients[order.id]
-        others[order.id] |= {k: row for k, row in users[number].items() if recipients[k] != own}
+        if rows := shared.get(number):
+            own = recipients[order.id]
+            others[order.id] |= {key: row for key, row in rows.items() if recipients[key] != own}
     return {
         key: f"{SHARED} {order_names([*orders.values()])}, which has another buyer or address."
         for key, orders in others.items()

@@ -27,7 +27,8 @@ def orders_by_name(
     orders that await shipping. The caller must reject a name that matches several orders.
     """
     wanted = {name for name in names if name}
-    rows = Order.objects.select_related("merchant", "checkout").filter(owned_by(merchants))
+    rows = Order.objects.filter(owned_by(merchants))
+    rows = rows.select_related("checkout").prefetch_related("merchant")
     ids = {name.lower(): name for name in wanted if ORDER_ID.fullmatch(name.lower())}
     matches = {ids[order.id]: [order] for order in rows.filter(pk__in=sorted(ids))}
     numbers = wanted - matches.keys()
@@ -41,9 +42,9 @@ def orders_by_name(
     # exports, that number means another order.
     serials = {serial for name in numbers if (serial := serial_in(name))}
     by_serial: dict[int | None, list[Order]] = defaultdict(list)
-    for order in probed.filter(serial__in=sorted(serials), store_order=None):
-        if not order.merchant_order_id:
-            by_serial[order.serial].append(order)
+    has_no_number = Q(merchant_order_id=None) | Q(merchant_order_id="")
+    for order in probed.filter(has_no_number, serial__in=sorted(serials), store_order=None):
+        by_serial[order.serial].append(order)
     suffixes = {name.lower() for name in numbers - own.keys() if END_OF_ID.fullmatch(name.lower())}
     by_suffix: dict[str, list[Order]] = defaultdict(list)
     for order, suffix in _by_id_suffix(rows, suffixes):

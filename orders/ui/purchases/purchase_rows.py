@@ -11,7 +11,7 @@ from django.utils.safestring import SafeString
 from orders.accounting.line_items import counted
 from orders.accounting.shipments import paid_option
 from orders.accounting.shipping_holds import Code, Hold
-from orders.accounting.store_lines import current_names
+from orders.accounting.store_lines import current_lines
 from orders.core.purchase_status.flags import PurchaseFacts, StatusFlag
 from orders.core.purchase_status.states import EXPLAINS, PurchaseState, state_of
 from orders.currencies import format_amount
@@ -61,8 +61,8 @@ def name_of(order: Order | None, checkout: CheckoutSession) -> str:
 
 
 def _items_summary(source: Order | CheckoutSession) -> str:
-    names = current_names(source) if isinstance(source, Order) else counted(source.line_items)
-    goods, others = ", ".join(names[:LISTED_LINES]), len(names[LISTED_LINES:])
+    lines = (isinstance(source, Order) and current_lines(source)) or source.line_items
+    goods, others = ", ".join(counted(lines[:LISTED_LINES])), len(lines[LISTED_LINES:])
     return f"{goods} + {others} more" if others else goods
 
 
