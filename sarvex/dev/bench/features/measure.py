@@ -43,7 +43,7 @@ class Bench:
         runs = [self._timed(self._prepare(row))]
         while len(runs) < repeats and runs[-1][0] < ENOUGH:
             runs.append(self._timed(self._prepare(row)))
-        return min(runs)
+        return min(seconds for seconds, _ in runs), min(queries for _, queries in runs)
 
     def memory(self, row: Row) -> tuple[int, bool]:
         """Return the peak of Python's allocations in bytes, and whether the response is a page."""
