@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import tracemalloc
 from collections.abc import Callable
 from functools import partial
 from html import unescape
@@ -21,6 +22,7 @@ HEADERS = {"Host": "localhost", "UCP-Agent": f'profile="{PROFILE_URL}"', **MCP_V
 HEADERS["API-Version"] = "2026-04-17"  # of ACP
 INPUT = re.compile(r'<input type="(?:hidden|text|number)" name="([^"]+)"(?: value="([^"]*)")?')
 EMPTY = re.compile(rb'class="(card )?empty"|"(data|products|orders)":\[\]')
+MAX_TRACED_LINES = 5_000  # of a download: tracing makes it several times slower
 
 
 class Caller:
@@ -75,10 +77,20 @@ class Caller:
 
 
 def _checked(response: Any) -> Any:
-    """Read a streamed response to its end, without keeping it in memory."""
     if response.status_code >= 400:
         detail = response.text if "json" in response["Content-Type"] else response.reason_phrase
         raise DevError(f"{response.status_code} {detail}")
-    if response.streaming and sum(chunk.count(b"\n") for chunk in response.streaming_content) < 2:
+    if response.streaming and _count_lines(response) < 2:
         raise DevError("the file has no rows")
     return response
+
+
+def _count_lines(response: Any) -> int:
+    """Read a streamed response without keeping it in memory."""
+    lines = 0
+    for chunk in response.streaming_content:
+        lines += chunk.count(b"\n")
+        if lines > MAX_TRACED_LINES and tracemalloc.is_tracing():
+            response.close()
+            break
+    return lines
