@@ -31,9 +31,9 @@ _nights = count()
 def catch_up(shop: Shop) -> None:
     """Do the background work that seeding skips, except pruning."""
     app.loader.import_default_modules()
+    _reconcile_recent(shop)  # finds the card's authorisation
     oldest = shop.merchant.orders.earliest("created_at").created_at  # not at the sandbox
     _reconcile(shop, oldest, oldest + SLACK + timedelta(minutes=1))
-    _reconcile_recent(shop)  # finds the card's authorisation
     for entry in settings.CELERY_BEAT_SCHEDULE.values():
         if entry["task"] != PRUNE:
             _make_due(shop, entry["task"])

@@ -152,6 +152,14 @@ class Shop:
         return 1 + next(self._numbers) % 99
 
     @property
+    def new_amount(self) -> str:
+        return f"0.{self.new_cents:02}"
+
+    @property
+    def new_intent(self) -> str:
+        return str(self.api.post(f"{API}/confirmation-intents", LIST["intent"]).json()["id"])
+
+    @property
     def new_buyer(self) -> dict[str, str]:
         return {"email": f"{self.new_key}@example.com"}
 
