@@ -38,7 +38,6 @@ class Stack:
     database_url: str
     redis_url: str
     processes: dict[str, Process]  # PostgreSQL and Valkey
-    tree: Path  # the code that its commands and services run
 
     @property
     def logs(self) -> Path:
@@ -113,10 +112,8 @@ class Stack:
         return replace(self, environment=self.environment | {"DATABASE_URL": url}, database_url=url)
 
     def _launcher(self, name: str, environment: dict[str, str]) -> Launcher:
-        # The virtual environment has the checkout on its import path. The tree must come first.
-        path = os.pathsep.join(filter(None, [str(self.tree), environment.get("PYTHONPATH")]))
-        marked = {**environment, "PYTHONPATH": path, MARK: f"{self.home}#{name}"}
-        return Launcher(marked, self.tree, self.logs, threading.Event())
+        marked = {**environment, MARK: f"{self.home}#{name}"}
+        return Launcher(marked, servers.CHECKOUT, self.logs, threading.Event())
 
 
 @dataclass(frozen=True)
@@ -171,7 +168,7 @@ class Server(Process):
 
 
 @contextmanager
-def stack(home: Path, *, tree: Path = servers.CHECKOUT) -> Iterator[Stack]:
+def stack(home: Path) -> Iterator[Stack]:
     """Run this home's servers with a new, migrated database until the block ends."""
     for log in (server_paths(home).logs).glob("*.log"):
         log.unlink()
@@ -198,9 +195,7 @@ def stack(home: Path, *, tree: Path = servers.CHECKOUT) -> Iterator[Stack]:
             "PostgreSQL": Process(started.postgres_pid),
             "Valkey": Process(started.valkey_pid),
         }
-        running = Stack(
-            home, environment, started.database_url, url, started.redis_url, processes, tree
-        )
+        running = Stack(home, environment, started.database_url, url, started.redis_url, processes)
         running.manage("migrate", "--no-input")
         running.clone(EMPTY)
         yield running
