@@ -22,9 +22,6 @@ from orders.reconciliation.record_reconciliation import recheck_findings, record
 log = structlog.get_logger(__name__)
 
 LEASE = timedelta(minutes=30)
-# How long to retry a batch in which individual payments failed. Later batches must still run before
-# the provider's idempotency keys expire.
-RETRY_WINDOW = timedelta(hours=20)
 
 
 def reconcile_due_providers(*, actor: str, now: datetime, time_limit: timedelta) -> None:
@@ -76,7 +73,7 @@ def _reconcile_batch(progress: ProviderComparison, *, actor: str, now: datetime)
             log.exception("provider_not_reconciled", merchant=merchant.id)
         _schedule_retry(progress, now=now)
         return
-    if counts.postponed or (now - end < RETRY_WINDOW and counts.not_compared):
+    if counts.postponed or (now - end < schedule.RETRY_WINDOW and counts.not_compared):
         _schedule_retry(progress, now=now)
         return
     elapsed = timedelta(seconds=time.monotonic() - began)

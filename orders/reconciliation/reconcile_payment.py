@@ -36,9 +36,9 @@ from orders.reconciliation.discrepancies import POSTPONED, Discrepancy
 MONEY = ("authorized", "captured")
 UNCHANGED = (NO_CHANGES, OUTDATED_READ)
 MAX_REVIEWS = 50
-# The order's fields that `matches` needs. django-fsm reads `status` from every row.
+# The order's fields that `matches` needs.
 MATCHED_FIELDS = (
-    "merchant", "status", "payment_reference", "payment_status", "currency", "amount_captured",
+    "merchant", "payment_reference", "payment_status", "currency", "amount_captured",
     "amount_refunded", "amount_refund_pending",
 )  # fmt: skip
 
@@ -196,11 +196,13 @@ def _contradiction(
     operation: Operation, payment: ProviderPayment, *, actor: str
 ) -> Discrepancy | None:
     is_known = payment.reference == operation.contradicted_by
-    if is_known or payment.status in MONEY:  # it may have been released since it was listed
+    # It may have been released since it was listed. Only a new one is reported without a read.
+    if is_known:
+        payment = read_payment(operation.merchant, operation.handler, payment.reference)
+        sync_contradiction(operation.id, payment, now=database_now())
+    elif payment.status in MONEY:
         provider = handler_for(operation.handler, operation.merchant)
         payment = provider.read_payment(payment.reference) or payment
-    if is_known:
-        sync_contradiction(operation.id, payment, now=database_now())
     if payment.status not in MONEY:
         return None
     succeeded = operation.status == Operation.Status.SUCCEEDED

@@ -30,6 +30,7 @@ log = structlog.get_logger(__name__)
 
 # The tolerance between Sarvex's submission time and the provider's timestamp.
 SLACK = timedelta(hours=1)
+MAX_QUEUE_TIME = timedelta(days=7)  # of a charge that is still checked
 BATCH_SIZE = 500
 
 
@@ -76,10 +77,12 @@ def reconcile_provider(
     yield from reconcile_older(merchant, handler, changed - synced - {""}, actor=actor)
     account_of(provider)  # store the account id now, before the key can be replaced
     succeeded = charges.filter(status=Operation.Status.SUCCEEDED).order_by("submitted_at")
-    for charge in succeeded.values_list("id", "reference", "order_id", named=True):
+    for charge in succeeded.values_list("id", "reference", "order_id", "created_at", named=True):
         if charge.reference in references or charge.id not in statuses:
             continue  # a charge that was submitted during the run is in a period that has not ended
-        if statuses[charge.id] != Operation.Status.SUCCEEDED:  # no later period has it: read it now
+        # A restore can misdate the submission of a queued charge. No later period has either kind.
+        was_queued = charge.created_at < begin - 2 * SLACK
+        if was_queued or statuses[charge.id] != Operation.Status.SUCCEEDED:
             yield from reconcile_older(merchant, handler, [charge.reference], actor=actor)
             continue
         yield Discrepancy(
@@ -179,7 +182,7 @@ def _charges_in(
         retry_count=0,
         # A charge recovered after a restore may have been made on another day.
         root_id=F("id"),
-        created_at__gte=begin - 2 * SLACK,
+        created_at__gte=begin - MAX_QUEUE_TIME,
         submitted_at__gte=begin - SLACK,
         submitted_at__lt=end - SLACK,
     )

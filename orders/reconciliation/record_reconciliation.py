@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from datetime import datetime
 from functools import partial
 from itertools import chain
 
 from django.db import transaction
+from django.utils import timezone
 
-from orders.anomalies.anomaly_kinds import RECONCILIATION_KINDS
+from orders.anomalies.anomaly_kinds import NOT_RECONCILED, RECONCILIATION_KINDS
 from orders.anomalies.record import upsert_findings
 from orders.clock import database_now
 from orders.handlers.registry import handler_for
@@ -18,6 +20,7 @@ from orders.reconciliation.discrepancies import POSTPONED, Discrepancy, Reconcil
 from orders.reconciliation.reconcile_payment import reconcile_payment
 from orders.reconciliation.reconcile_provider import reconcile_provider, try_reconcile
 from orders.reconciliation.reconcile_spending import PAYOUT, payout_matches, reconcile_spending
+from orders.reconciliation.schedule import RETRY_WINDOW
 
 # The maximum number of findings to recheck per run. Each costs a provider request.
 MAX_RECHECKS = 200
@@ -44,7 +47,11 @@ def record_reconciliation(
     spending = reconcile_spending(
         merchant=merchant, handler=handler, begin=begin, end=end, actor=actor
     )
+    # A payment that never stops changing must not hold up the later periods.
+    may_postpone = timezone.now() - end < RETRY_WINDOW
     for discrepancy in chain(discrepancies, spending):
+        if discrepancy.kind == POSTPONED and not may_postpone:
+            discrepancy = replace(discrepancy, kind=NOT_RECONCILED)
         _record(discrepancy, merchant, handler, now=now)
         counts.count(discrepancy)
         yield discrepancy

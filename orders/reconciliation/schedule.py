@@ -25,6 +25,9 @@ RECONCILIATION_PERIOD = timedelta(hours=12)  # counted from midnight UTC
 RECONCILIATION_DELAY = timedelta(hours=3)  # lets late responses and events arrive
 BALANCE_PERIOD = timedelta(hours=6)
 RETRY_DELAY = timedelta(hours=1)
+# How long to retry a batch in which individual payments failed. Later batches must still run before
+# the provider's idempotency keys expire.
+RETRY_WINDOW = timedelta(hours=20)
 # A `due_at` further ahead than this was written by a wrong clock, and counts as due.
 MAX_DELAY = timedelta(days=2)
 BATCH_DURATION = timedelta(seconds=10)

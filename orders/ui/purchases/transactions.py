@@ -127,8 +127,8 @@ class Transaction:
 def transactions_of(checkout: CheckoutSession, order: Order | None) -> list[Transaction]:
     """Return a purchase's transactions, newest first."""
     # A join would read the order, which grows with its refunds, again for each of them.
-    orders = checkout.orders.in_bulk()
-    operations = checkout.operations.order_by("id")
+    operations = list(checkout.operations.order_by("id"))
+    orders = checkout.orders.in_bulk()  # afterwards, in case a charge has just created one
     external = ExternalMovement.objects.filter(order__in=orders)
     lost = OrphanCharge.without_order().filter(
         merchant=checkout.merchant_id, checkout_session_id=checkout.id

@@ -102,11 +102,29 @@ def test_an_unlisted_charge_that_succeeds_is_read(acme, stripe, monkeypatch, is_
     assert [kind for kind, _ in reconcile(acme)] == expected
 
 
-def test_a_charge_that_was_queued_in_the_previous_period_is_checked(acme):
-    Operation.objects.filter(order=acme.bought()).update(created_at=timezone.now() - 2.5 * HOUR)
+@pytest.mark.parametrize(("hours", "kind"), [(2.5, "not_at_the_provider"), (30, "not_compared")])
+def test_a_charge_that_was_queued_in_an_earlier_period_is_checked(acme, hours, kind):
+    Operation.objects.filter(order=acme.bought()).update(created_at=timezone.now() - hours * HOUR)
     acme.set_stripe_key("sk_test_another")
 
-    assert reconcile(acme) == [("not_at_the_provider", False)]
+    assert reconcile(acme) == [(kind, False)]
+
+
+def test_an_unreadable_second_charge_is_not_judged_by_the_list(acme, stripe, after_listing):
+    charge = Operation.objects.get(order=acme.bought())
+    second = charge_at(stripe, acme, sarvex_operation=charge.id)
+    assert reconcile(acme) == [("second_charge", False)]
+
+    def refund():
+        stripe.dashboard_refund(second, account=acme.account)
+        acme.post_events(stripe)
+        path = f"/v1/payment_intents/{second}"
+        stripe.fault("error_before", account=acme.account, path=path, status=500, times=None)
+
+    after_listing(acme, refund)
+
+    assert {kind for kind, _ in reconcile(acme)} == {"not_compared"}
+    assert Operation.objects.get(id=charge.id).contradiction_ended_at
 
 
 def test_captures_voids_and_refunds_after_the_listing_match(acme, stripe, after_listing):
@@ -157,8 +175,9 @@ def test_a_request_in_flight_is_no_unknown_outcome(acme, stripe, path):
     assert (found, response.result().status) == ([], 200)
 
 
-def test_the_schedule_repeats_a_period_whose_payment_changed_during_the_read(
-    acme, stripe, monkeypatch
+@pytest.mark.parametrize(("hours", "is_repeated"), [(16, True), (72, False)])
+def test_the_schedule_repeats_a_period_whose_payment_changed_during_the_read_for_a_while(
+    acme, stripe, monkeypatch, hours, is_repeated
 ):
     order_id, read_and_sync = acme.bought(), reconcile_payment.read_and_sync
     acme.refund_in_dashboard(stripe, order_id, 1000)
@@ -169,17 +188,18 @@ def test_the_schedule_repeats_a_period_whose_payment_changed_during_the_read(
 
     def read_then_refund(*arguments, **options):
         result = read_and_sync(*arguments, **options)
-        assert acme.refund_again(order_id, {"amount": 500}).status == 200
+        assert acme.refund_again(order_id, {"amount": 100}).status == 200
         return result
 
     monkeypatch.setattr(reconcile_payment, "read_and_sync", read_then_refund)
-    stripe.shift_clock(3 * 86_400)
-    with time_machine.travel(timezone.now() + timedelta(days=3)):
+    stripe.shift_clock((begin + hours * HOUR - timezone.now()).total_seconds())
+    with time_machine.travel(begin + hours * HOUR):
         reconcile_due_providers(actor="system:tests", now=timezone.now(), time_limit=HOUR)
 
     cursor.refresh_from_db()
-    assert cursor.compared_until <= Order.objects.get(id=order_id).created_at
-    assert not Finding.objects.filter(merchant=acme.id).exists()
+    assert (cursor.compared_until <= Order.objects.get(id=order_id).created_at) is is_repeated
+    findings = Finding.objects.filter(merchant=acme.id, closed_at=None)
+    assert [finding.kind for finding in findings] == ([] if is_repeated else ["not_compared"])
 
 
 def test_a_payout_that_is_paid_after_the_listing_matches(stripe):

@@ -7,8 +7,10 @@ import pytest
 from django.db import connection
 from django.test.utils import CaptureQueriesContext
 
-from orders.models import Order, Product
+from orders.models import CheckoutSession, Order, Product
 from orders.ui.forms import resend_action
+from orders.ui.purchases.transactions import transactions_of
+from tests.support.database.threads import at_once
 from tests.support.shops.shop import new_key
 from tests.support.shops.stores import add_product, create_cart, items, new_buyer
 from tests.support.shops.users import member_of
@@ -85,3 +87,17 @@ def test_the_page_reads_the_order_no_more_often_after_refunds(acme, stripe, monk
     count_reads("after")
 
     assert reads["after"] == reads["before"] > 0
+
+
+def test_the_page_survives_an_order_that_is_created_between_its_queries(acme):
+    checkout, statuses = CheckoutSession.objects.get(id=acme.checkout()), []
+
+    def pay_after_the_first(execute, *arguments):
+        result = execute(*arguments)
+        statuses[:] = statuses or at_once(lambda: acme.complete(checkout.id, "buy").status)
+        return result
+
+    with connection.execute_wrapper(pay_after_the_first):
+        assert transactions_of(checkout, None) == []
+
+    assert statuses == [200]
