@@ -33,6 +33,7 @@ class CheckoutSessionAdmin(BasePurchaseAdmin):
     filters = CheckoutFilters
     verbose_names = ("checkout", "checkouts")
     related_fields = ("merchant",)
+    unlisted_fields = ("line_items", "pricing", "search")
 
     column = Column[CheckoutSession]
     created = column("Created", lambda row: utc_time(row.created_at))

@@ -35,6 +35,7 @@ class OutboxEventAdmin(ActionModelAdmin):
     columns = ("event_id", "created", "merchant_page", "topic", "subject_link", "delivery")
     filters = EventFilters
     row_actions = EVENT_ACTIONS
+    unlisted_fields = ("payload",)
     row_template = "admin/event.html"
     verbose_names = ("notification", "notifications")
     detail_fields = (

@@ -34,6 +34,11 @@ PER_PAGE = 50
 CURSOR_SEPARATOR = "~"  # separates a cursor's values in the URL
 FIRST_DAY, LAST_DAY = date(1, 1, 3), date(9998, 12, 31)
 MAX_COUNT = 1_000  # counting stops at this many rows
+# The columns that grow with a joined order's lines and refunds.
+ORDER_CONTENTS = (
+    "order__line_items", "order__parcels", "order__item_refunds", "order__refund_records",
+    "order__restocks", "order__store_lines", "order__search",
+)  # fmt: skip
 
 
 def admin_page(
@@ -123,6 +128,7 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
     filters: ClassVar[type[Filters]] = Filters
     related_fields: ClassVar[tuple[str, ...]] = ()
     deferred_fields: ClassVar[tuple[str, ...]] = ()  # deferred columns: unused or secret
+    unlisted_fields: ClassVar[tuple[str, ...]] = ()  # large columns that only the list defers
     export: ClassVar[str] = ""  # the URL name of the CSV export
     row_template = "admin/row.html"
     explanation: ClassVar[str] = ""
@@ -196,6 +202,7 @@ class ReadOnlyModelAdmin(ModelAdmin):  # type: ignore[type-arg]
             return HttpResponseNotAllowed(["GET", "HEAD"])
         form, rows = self.filtered_queryset(request)
         count = rows.order_by()[: MAX_COUNT + 1].count()
+        rows = rows.defer(*self.unlisted_fields)
         after = request.GET.get("after", "")
         cursor = after.split(CURSOR_SEPARATOR, len(self.keyset) - 1) if after else []
         try:

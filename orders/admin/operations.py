@@ -26,7 +26,7 @@ from orders.admin.formatting import (
     outcome_badge,
     utc_time,
 )
-from orders.admin.lists import Column, Filters, choice_field, merchant_field
+from orders.admin.lists import ORDER_CONTENTS, Column, Filters, choice_field, merchant_field
 from orders.admin.operation_actions import OPERATION_ACTIONS
 from orders.admin.repeat_payout import RepeatPayout
 from orders.core.mode_filters import MODES
@@ -99,6 +99,7 @@ class OperationAdmin(ActionModelAdmin):
     filters = OperationFilters
     row_actions = ACTIONS
     related_fields = ("merchant", "order")
+    unlisted_fields = ORDER_CONTENTS
     export = "admin:export_operations"
     row_template = "admin/operation.html"
     detail_fields = (

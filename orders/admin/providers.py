@@ -6,7 +6,14 @@ from django import forms
 
 from audit.masking import MASKED, mask
 from orders.admin.formatting import as_json, code, link_by_id, money, state_badge, utc_time
-from orders.admin.lists import Column, Filters, ReadOnlyModelAdmin, choice_field, merchant_field
+from orders.admin.lists import (
+    ORDER_CONTENTS,
+    Column,
+    Filters,
+    ReadOnlyModelAdmin,
+    choice_field,
+    merchant_field,
+)
 from orders.handlers.registry import label_of
 from orders.models import Consent, ExternalMovement, ProviderEvent
 
@@ -82,6 +89,7 @@ class ExternalMovementAdmin(ReadOnlyModelAdmin):
     filters = ExternalMovementFilters
     verbose_names = ("external refund or dispute", "external refunds and disputes")
     related_fields = ("merchant", "order")
+    unlisted_fields = ORDER_CONTENTS
     detail_fields = (
         "reference",
         "merchant",
