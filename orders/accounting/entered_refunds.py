@@ -92,7 +92,7 @@ def prices_of(entry: ItemRefund, count: int, shipping: list[int]) -> list[int]:
     """Return the entry's price for `count` lines, and for each part of the `shipping`."""
     parts = entry.get("shipping_parts") or spread(entry["shipping_amount"], shipping)
     amounts = {line["index"]: line["amount"] for line in entry["lines"]}
-    return [*(amounts.get(index, 0) for index in range(count)), *parts]
+    return [*map(amounts.get, range(count), [0] * count, strict=True), *parts]
 
 
 def _money(order: Order, entry: ItemRefund) -> list[int]:

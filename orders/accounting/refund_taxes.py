@@ -14,6 +14,7 @@ from orders.accounting.entered_refunds import Entered
 from orders.accounting.paid_amounts import Paid, less, total_of
 from orders.accounting.split_refunds import (
     MONEY_OFF,
+    NO_PART,
     SHIPPING,
     UNITS,
     RefundLine,
@@ -40,10 +41,14 @@ class Remainder:
     offline_shares: list[list[Paid]] = field(default_factory=list)
 
     def take(self, parts: list[RefundPart]) -> None:
-        self.money = less(self.money, (Paid(part.amount, part.tax) for part in parts))
-        own = (Paid(part.amount - part.goodwill, part.tax - part.goodwill_tax) for part in parts)
-        self.prices = less(self.prices, own)
-        self.units = [n - part.quantity for n, part in zip(self.units, parts, strict=True)]
+        money, prices, units = list(self.money), list(self.prices), list(self.units)
+        for at, part in zip(range(len(money)), parts, strict=True):
+            if part is not NO_PART:  # most refunds of a long order touch few of its lines
+                own = Paid(part.amount - part.goodwill, part.tax - part.goodwill_tax)
+                money[at] = Paid(money[at].total - part.amount, money[at].tax - part.tax)
+                prices[at] = Paid(prices[at].total - own.total, prices[at].tax - own.tax)
+                units[at] -= part.quantity
+        self.money, self.prices, self.units = money, prices, units
 
     def describe(self, refund: SplitRefund, entered: Entered, *, prorates: bool) -> SplitRefund:
         """If it `prorates`, an item has only the tax that earlier goodwill has left on its line."""

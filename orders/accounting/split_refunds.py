@@ -48,6 +48,9 @@ class RefundPart:
     parts: tuple[RefundPart, ...] = ()
 
 
+NO_PART = RefundPart(amount=0, tax=0)
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class SplitRefund:
     """Money that went back to the buyer, or was never captured.
@@ -104,7 +107,7 @@ class SplitRefund:
         """Read `size` parts. Ignore a record from before an assignment or a corrected amount."""
         if not record or record["basis"] != list(self.basis):
             return self
-        parts = [RefundPart(amount=0, tax=0)] * size
+        parts = [NO_PART] * size
         for at, values in record["parts"].items():
             parts[int(at)] = RefundPart(**dict(zip(_STORED, values, strict=True)))
         return replace(self, lines=lines_in(record), parts=tuple(parts), rates=record["rates"])

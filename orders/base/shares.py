@@ -30,6 +30,8 @@ def spread(amount: int, weights: Sequence[int], step: int = 1) -> list[int]:
 
 def spread_within(amount: int, limits: Sequence[int], step: int) -> list[int]:
     """Spread an amount so that no share exceeds its limit."""
+    if amount == sum(limits):
+        return list(limits)
     return spread(amount, limits, 1 if any(limit % step for limit in limits) else step)
 
 

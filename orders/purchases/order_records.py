@@ -94,7 +94,8 @@ def webhooks_of(events: Iterable[OutboxEvent]) -> defaultdict[str, list[WebhookD
     deliveries = WebhookDelivery.objects.filter(
         event__event_id__in=[event.event_id for event in events], order_id=""
     )
-    for delivery in deliveries.select_related("endpoint", "event").prefetch_related("log"):
+    deliveries = deliveries.select_related("endpoint", "event").defer("event__body")
+    for delivery in deliveries.prefetch_related("log"):
         by_event[delivery.event.event_id].append(delivery)
     return by_event
 

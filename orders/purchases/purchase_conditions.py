@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from django.db.models import Exists, F, OuterRef, Q, QuerySet
+from django.db.models import Case, Exists, F, OuterRef, Q, QuerySet, When
 from django.db.models.functions import Now
 from django.db.models.lookups import GreaterThan, GreaterThanOrEqual
 
@@ -12,7 +12,7 @@ from orders.accounting.refunds_owed import (
     IS_REFUNDED_OR_PENDING,
     UncoveredRefunds,
 )
-from orders.base.inline import Inline
+from orders.base.inline import Inline, exists_per_row
 from orders.core.mode_filters import IS_TEST
 from orders.core.pending import IS_UNCONFIRMED, IS_UNKNOWN, WAITS_FOR_BUYER, WAITS_FOR_PROVIDER
 from orders.core.purchase_status.flags import StatusFlag
@@ -154,7 +154,13 @@ FOUND_NO_CHARGE = Q(error_code=Inline(SETTLED_MANUALLY), mismatch_amount=None)
 
 _SENT_CHARGES = _CHARGES.exclude(submitted_at=None)
 # One attempt that may have been real is enough to make it a real purchase.
-IS_TEST_CHECKOUT = Q(Exists(_SENT_CHARGES)) & ~Q(Exists(_SENT_CHARGES.exclude(IS_TEST)))
+IS_TEST_CHECKOUT = Q(
+    Case(
+        When(exists_per_row(_SENT_CHARGES.exclude(IS_TEST)), then=False),
+        When(exists_per_row(_SENT_CHARGES), then=True),
+        default=False,
+    )
+)
 
 CHECKOUT_FLAGS: dict[StatusFlag, Q] = {
     StatusFlag.CHARGED_WITHOUT_ORDER: Q(Exists(_late_charges(checkout=OuterRef("pk"))))
