@@ -46,7 +46,6 @@ LINES = (
             "warm replays / naive view",
             r"added to 300 ms, merchant-priced purchase at \d+/s, worst round's p99",
             "others' p99 beside 50 duplicates / alone",
-            "rate beside 10 / beside 100",
             *(
                 f"{kind} search among 1,000 products, p50"
                 for kind in ("exact", "near", "empty", "filtered")

@@ -53,36 +53,21 @@ CREATE TABLE IF NOT EXISTS bench_naiveorder (
     currency varchar(3) NOT NULL, reference varchar(255) NOT NULL, created_at timestamptz NOT NULL
 )
 """
-# Gives an existing merchant sandbox credentials, and prints API keys as `create_merchant` does.
-SETUP_SCRIPT = """
-import json
-from django.utils import timezone
-from orders.merchants.merchants import create_api_key
-from orders.merchants.set_merchant import set_merchant
-common = dict(merchant_id={merchant!r}, actor="system:bench", now=timezone.now())
-set_merchant(changes=dict(stripe_secret_key={account!r}), takes_other_account=True, **common)
-keys = [(role, create_api_key(role=role, name="", **common)[0]) for role in ("agent", "merchant")]
-print(json.dumps(dict(api_keys=dict(keys))))
-"""
 
 
 class Workloads:
     """One merchant's open checkouts, and its completed requests for replaying."""
 
-    def __init__(self, stack: Stack, merchant: str = MERCHANT, *, exists: bool = False) -> None:
+    def __init__(self, stack: Stack, merchant: str = MERCHANT) -> None:
         self.merchant, self.account = merchant, f"sk_test_{merchant.replace('-', '')}"
-        if exists:
-            code = SETUP_SCRIPT.format(merchant=merchant, account=self.account)
-            printed = stack.manage("shell", "-c", code)
-        else:
-            printed = stack.manage(
-                *("create_merchant", merchant, "--name", "Bench", "--currency", "usd", "--json"),
-                *("--stripe-secret-key", self.account, "--skip-key-check"),
-            )
+        printed = stack.manage(
+            *("create_merchant", merchant, "--name", "Bench", "--currency", "usd", "--json"),
+            *("--stripe-secret-key", self.account, "--skip-key-check"),
+        )
         self.database = psycopg.connect(stack.database_url, autocommit=True)
         self.redis = redis.Redis.from_url(stack.redis_url)
         self.database.execute(NAIVE_TABLE)
-        api_keys = json.loads(printed.splitlines()[-1] if exists else printed)["api_keys"]
+        api_keys = json.loads(printed)["api_keys"]
         self.authorization = f"Bearer {api_keys['agent']}"
         self.merchant_authorization = f"Bearer {api_keys['merchant']}"
         self._open: deque[str] = deque()

@@ -12,7 +12,6 @@ from sarvex.dev.bench import (
     memory,
     oauth,
     product_search,
-    scale,
     slow_shop,
     throughput,
     whole_stack,
@@ -28,7 +27,6 @@ TARGETS = (
     *HEADLINE,
     "throughput",
     "duplicates",
-    "scale",
     "memory",
     "search",
     "oauth",
@@ -46,7 +44,6 @@ class Figures:
     rows: list[throughput.Row] = field(default_factory=list)
     purchases: whole_stack.Measurements | None = None
     duplicates: list[duplicates.Round] = field(default_factory=list)
-    scale: tuple[scale.ScaleResult, scale.ScaleResult] | None = None
     memory: list[tuple[memory.Memory, memory.Memory]] = field(default_factory=list)
     searches: product_search.Searches | None = None
     tokens: list[oauth.Pair] = field(default_factory=list)
@@ -86,9 +83,6 @@ def _targets(
     if "memory" in names:
         with progress("measuring memory"):
             figures.memory = memory.measure(stack, goods, size)
-    if "scale" in names:
-        with progress(f"measuring beside {size.purchases:,} purchases"):
-            figures.scale = scale.measure(stack, size)
     if "search" in names:
         with progress("measuring product search"):
             figures.searches = product_search.measure(stack, web, size)

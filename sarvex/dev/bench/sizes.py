@@ -28,13 +28,11 @@ class Size:
     target_rounds: int  # each round runs every workload once; a target reports the median
     warm_up: float  # seconds before each row
     seconds: float  # of each row in each round
-    idle: float  # idle memory is read after a twelfth of these seconds
     first_purchases: int  # in each of the two warm-ups of a new installation
     cpu_purchases: int  # in each turn that measures the whole stack's CPU
     latency_seconds: float  # seconds of each kind of purchase in each round
     warm_up_rounds: int  # before latency counts; recovery events are due after 62 seconds
     duplicates: int  # a multiple of 50
-    purchases: int  # in the larger database; the smaller has a tenth
     memory_early: int  # requests before the first memory reading
     memory_late: int  # and before the second
     products: int  # in the catalogue that `search` reads
@@ -46,13 +44,11 @@ FULL = Size(
     target_rounds=5,
     warm_up=1.0,
     seconds=6.0,
-    idle=60.0,
     first_purchases=100,
     cpu_purchases=250,
     latency_seconds=10.0,
     warm_up_rounds=3,
     duplicates=500,
-    purchases=1_000_000,
     memory_early=5_000,
     memory_late=50_000,
     products=100_000,
@@ -61,13 +57,11 @@ QUICK = Size(
     target_rounds=1,
     warm_up=1.0,
     seconds=3.0,
-    idle=10.0,
     first_purchases=100,
     cpu_purchases=250,
     latency_seconds=5.0,
     warm_up_rounds=0,
     duplicates=500,
-    purchases=5_000,
     memory_early=1_000,
     memory_late=5_000,
     products=20_000,
@@ -76,13 +70,11 @@ TINY = Size(
     target_rounds=1,
     warm_up=0.1,
     seconds=0.3,
-    idle=0.5,
     first_purchases=10,
     cpu_purchases=20,
     latency_seconds=1.0,
     warm_up_rounds=0,
     duplicates=50,
-    purchases=100,
     memory_early=20,
     memory_late=60,
     products=1_000,

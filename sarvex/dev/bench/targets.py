@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from statistics import median
 
-from sarvex.dev.bench import budget, duplicates, oauth, product_search, scale, slow_shop
+from sarvex.dev.bench import budget, duplicates, oauth, product_search, slow_shop
 from sarvex.dev.bench.goods import FRESH, WARM
 from sarvex.dev.bench.installation import BACKGROUND
 from sarvex.dev.bench.load import Result
@@ -24,7 +24,6 @@ MAX_ADDED_SHARE = 0.2  # of the provider's time, at p99
 MAX_IDLE_MIB = 400
 MIN_REPLAY_RATIO = 4
 MAX_DUPLICATES_RATIO = 2
-MAX_SCALE_RATIO = 1.2
 MAX_SEARCH_MS = 50
 MAX_OAUTH_RATIO = 1.1
 MAX_BUDGET_RATIO = 1.25
@@ -78,8 +77,6 @@ def _others(figures: Figures, rows: dict[str, Row]) -> Iterator[Target]:
         yield _throughput("warm replays / naive view", rows[WARM], rows[NAIVE], MIN_REPLAY_RATIO)
     if figures.duplicates:
         yield _duplicates(figures.duplicates)
-    if figures.scale:
-        yield _scale(*figures.scale)
     if figures.searches:
         yield from _searches(figures.searches)
     yield from map(_oauth, figures.tokens)
@@ -189,17 +186,6 @@ def _duplicates(rounds: list[duplicates.Round]) -> Target:
         f"<= {MAX_DUPLICATES_RATIO}",
         beside <= MAX_DUPLICATES_RATIO * alone,
         sum(each.errors for each in rounds),
-    )
-
-
-def _scale(small: scale.ScaleResult, large: scale.ScaleResult) -> Target:
-    few, many = _rate(small.rounds), _rate(large.rounds)
-    return Target(
-        f"rate beside {small.purchases:,} / beside {large.purchases:,}",
-        f"{few / many:.2f} ({few:.0f}/s against {many:.0f}/s)",
-        f"<= {MAX_SCALE_RATIO}",
-        few <= MAX_SCALE_RATIO * many,
-        _errors([*small.rounds, *large.rounds]),
     )
 
 

@@ -12,6 +12,7 @@ from typing import Any
 from django.urls import URLResolver, get_resolver
 from django.utils.regex_helper import normalize
 
+MERCHANT = "seeded"  # the default of `seed_orders`
 LIST = tomllib.loads(Path(__file__).with_name("requests.toml").read_text("utf-8"))
 KINDS = ("GET", "POST", "FORM", "MCP", "UCP", "JOB")  # reads first; pruning ends the sessions
 PLACEHOLDER = re.compile(r"\{(.+?)\}")

@@ -13,11 +13,11 @@ from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING, Any
 
 import django
+import psycopg
 
-from sarvex.dev.bench import scale
 from sarvex.dev.bench.budget import MAIL
 from sarvex.dev.bench.features.report import Comparison, Reading
-from sarvex.dev.bench.features.rows import Row, all_rows
+from sarvex.dev.bench.features.rows import MERCHANT, Row, all_rows
 from sarvex.dev.bench.sizes import Size, Volume
 from sarvex.dev.bench.stack import Stack
 from sarvex.dev.console import print_status, progress
@@ -64,13 +64,25 @@ def _process(stack: Stack, number: int, volume: Volume) -> Iterator[ProcessPoolE
     with ExitStack() as started:
         with progress(f"preparing {volume}"):
             kept = stack.kept(str(volume.orders))
-            scale.seed(kept, volume.orders)
+            _seed(kept, volume.orders)
             copy = started.enter_context(kept.copy(f"features_{number}"))
             copy.environment |= MAIL | {"REDIS_URL": f"{stack.redis_url[:-1]}{number}"}
             copy.environment["SARVEX_REVOCATION_DIR"] = started.enter_context(TemporaryDirectory())
             process = started.enter_context(ProcessPoolExecutor(1, get_context("spawn")))
             process.submit(_start, copy, volume).result()
         yield process
+
+
+def _seed(stack: Stack, purchases: int) -> None:
+    """Seed the purchases that a kept database lacks."""
+    with psycopg.connect(stack.database_url) as database:
+        count = "SELECT count(*) FROM orders_checkoutsession WHERE merchant_id = %s"
+        [(seeded,)] = database.execute(count, [MERCHANT]).fetchall()
+    if seeded < purchases:
+        print_status(f"seeding {purchases - seeded:,} purchases")
+        stack.manage("seed_orders", str(purchases - seeded), "--jobs=2", "--yes")
+    else:
+        print_status(f"reusing {seeded:,} purchases")
 
 
 def _start(stack: Stack, volume: Volume) -> None:

@@ -26,10 +26,9 @@ from orders.platforms.profiles import enter_profile
 from orders.sandbox.client import SandboxControl
 from orders.stores.feeds.publish import publish_feed
 from sarvex.dev.bench.features.callers import PROFILE_URL, Caller
-from sarvex.dev.bench.features.rows import LIST
+from sarvex.dev.bench.features.rows import LIST, MERCHANT
 from sarvex.dev.bench.goods import PAYMENT
 from sarvex.dev.bench.product_search import add_products
-from sarvex.dev.bench.scale import MERCHANT
 from sarvex.dev.bench.sizes import Volume
 from sarvex.dev.demos.assistant_seeding import connect_new_buyer
 from sarvex.dev.demos.demo_agents import seed_public_keys
@@ -166,6 +165,10 @@ class Shop:
     @property
     def new_checkout(self) -> str:
         return self._checkout(self.items, buyer=self.new_buyer)
+
+    @property
+    def new_short_checkout(self) -> str:
+        return self._checkout(self.items[:1], buyer=self.new_buyer)
 
     @property
     def new_cart(self) -> str:
