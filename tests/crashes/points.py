@@ -160,7 +160,8 @@ def install() -> None:
     _after(accept, "write", "web: accept not committed", "worker: accept not committed")
     # A guarded statement commits by itself, so its last uncommitted moment is before it.
     _before(accept, "write_guarded", "web: accept not committed")
-    _before(settle, "write_guarded", "web: settle not committed")
+    uncommitted = [f"{process_type}: settle not committed" for process_type in SETTLERS]
+    _before(settle, "write_guarded", *uncommitted)
     _before(accept, "submit", "web: accepted, not sent", "worker: accepted, not sent")
     _wrap(prepared_charges, "_save", before=PREPARE[:1], after=PREPARE[1:])
     _before(submit, "_begin", "worker: claimed, not begun")
@@ -171,9 +172,7 @@ def install() -> None:
         "web: outcome received, not settled",
         "worker: outcome received, not settled",
     )
-    _after_storing_response(
-        settle, *(f"{process_type}: settle not committed" for process_type in SETTLERS)
-    )
+    _after_storing_response(settle, *uncommitted)
     _after_pending("web: settle not committed", "worker: settle not committed")
     _after(accept, "submit", "web: settled, response not sent")
     _after(submit, "submit_queued", "worker: settled, not marked delivered")
