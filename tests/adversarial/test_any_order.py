@@ -45,7 +45,7 @@ TOKENS = [
 CRASHES = [
     (accept, "write"), (accept, "submit"), (submit, "settle"),
     (settle, "write"), (keys, "cache_response"), (look_up, "settle"),
-    (locks, "order"), (provider_changes, "write"),
+    (locks, "order"), (provider_changes, "write"), (settle, "write_guarded"),
 ]  # fmt: skip
 FAULTS = ["drop_before", "drop_after", "error_after", "empty", "rate_limited", "in_use"]
 ORDER_ACTIONS: list[tuple[str, dict[str, int] | None]] = [

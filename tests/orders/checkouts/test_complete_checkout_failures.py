@@ -210,11 +210,11 @@ class TestInternalFailureAfterTheCharge:
     def test_is_reported_as_in_progress_and_never_charges_again(
         self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
     ) -> None:
-        from orders.payments.movements import charge
+        from orders.payments.effects import new_orders
 
         checkout, key = acme.checkout(), new_key()
         with monkeypatch.context() as broken:
-            broken.setattr(charge, "order_document", _raise)
+            broken.setattr(new_orders, "order_document", _raise)
             response = acme.complete(checkout, key)
         other = acme.complete(checkout, new_key())
         acme.let_time_pass(63)

@@ -15,6 +15,7 @@ from idempotency.guarded import Check, NeedsLocks
 from idempotency.responses import Claim
 from orders.checkouts.charge import Charge
 from orders.checkouts.terms import default_mandate
+from orders.checkouts.unlocked_checkout import CHECKOUT_DEFERRED, MERCHANT_DEFERRED
 from orders.core.access import Principal
 from orders.core.charge_details import Payment
 from orders.models import (
@@ -151,10 +152,15 @@ def test_an_unlocked_charge_reads_the_same_as_a_locked_one(acme):
     def comparable(snapshot):
         checkout, offer = snapshot.checkout.checkout, snapshot.offer
         credential = ProviderCredential.of(checkout.merchant, "stripe")
-        rows = checkout, checkout.merchant
+        rows = (checkout, CHECKOUT_DEFERRED), (checkout.merchant, MERCHANT_DEFERRED)
         return (
             replace(snapshot, offer=offer and (offer.dated.quote, offer.available)),
-            [getattr(row, field.attname) for row in rows for field in row._meta.concrete_fields],
+            [
+                getattr(row, field.attname)
+                for row, deferred in rows
+                for field in row._meta.concrete_fields
+                if field.attname not in deferred
+            ],
             (credential.id, credential.sealed, credential.is_disabled),
         )
 
