@@ -52,7 +52,7 @@ class Guard(NamedTuple):
 
     locked: Sequence[models.Model]
     read: Sequence[models.Model] = ()
-    absent: Sequence[tuple[type[models.Model], Mapping[str, str | None]]] = ()
+    absent: Sequence[Absence] = ()
     first: models.Model | None = None
 
 

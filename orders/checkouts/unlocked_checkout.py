@@ -7,7 +7,7 @@ from datetime import datetime
 from itertools import islice
 
 from idempotency.claims import ClaimedKey, State, read_key
-from idempotency.guarded import Guard, NeedsLocks
+from idempotency.guarded import Absence, Guard, NeedsLocks
 from idempotency.responses import Claim
 from idempotency.statements import fetch_row
 from orders.models import (
@@ -86,7 +86,7 @@ class UnlockedCheckout:
             first=self.mandate,
             locked=[self.checkout],
             read=[self.checkout.merchant, self.credential],
-            absent=[(Order, {"id": planned_order_id}), (OrphanCharge, held)],
+            absent=[Absence(Order, {"id": planned_order_id}), Absence(OrphanCharge, held)],
         )
 
 
