@@ -26,7 +26,7 @@ from idempotency.redis_client import redis_client
 from orders.api import authentication
 from orders.api.protocols import caches
 from orders.clock import Stopwatch
-from orders.handlers.stripe.client import clock_at
+from orders.handlers.transport import clock_at
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.woocommerce_client import ShopControl
 from orders.ui.sign_in.hashing import QueuedPasswordHasher
@@ -144,11 +144,11 @@ def stripe_url(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
 def stripe(stripe_url: str, monkeypatch: pytest.MonkeyPatch) -> Iterator[SandboxControl]:
     """Point Sarvex at the simulators and yield their controls. Reset faults and the clock later.
 
-    The provider's time is already known, as in a process that has made an earlier request.
+    Each provider's time is already known, as in a process that has made an earlier request.
     """
     for name, url in api_bases(stripe_url).items():
         monkeypatch.setattr(settings, name, url)
-    clock_at(stripe_url).observe(datetime.now(UTC), sent_at=Stopwatch.now())
+        clock_at(url).observe(datetime.now(UTC), sent_at=Stopwatch.now())
     control = SandboxControl(stripe_url)
     yield control
     control.clear_faults()
