@@ -161,7 +161,12 @@ def _purchase_values(
     states = states_of_orders(orders, zone=csv_format.zone) if orders else {}
     states |= states_of_checkouts(checkouts, zone=csv_format.zone) if checkouts else {}
     methods = method_names(order.id for order in orders)
+    # Read after the states: a charge that has created its order by then would be shown as unpaid.
+    charges = Operation.objects.filter(is_among("id", [p.charge.id for p in purchases if p.charge]))
+    paid = set(charges.exclude(order=None).values_list("id", flat=True))
     for purchase in purchases:
+        if purchase.charge and purchase.charge.id in paid:
+            continue  # its order is newer than the export
         row = purchase.order or _without_order(purchase)
         state = states[row.id or row.checkout_id]
         holds = "; ".join(hold.code for hold in state.holds)
