@@ -6,6 +6,7 @@ from drf_spectacular.utils import extend_schema
 from rest_framework.request import Request
 from rest_framework.response import Response
 
+from audit.snapshot import consistent_snapshot
 from orders.api.authentication import MERCHANT, OPERATOR
 from orders.api.openapi import order_schemas as schemas
 from orders.api.rest.endpoints import Endpoint
@@ -19,6 +20,7 @@ class ReadPurchase(Endpoint):
     roles = {"GET": frozenset({MERCHANT, OPERATOR})}
 
     @extend_schema(**schemas.READ_PURCHASE)
+    @consistent_snapshot()  # or a payment that settles meanwhile can look unpaid
     def get(self, request: Request, merchant_id: str, purchase_id: str) -> Response:
         """Returns a purchase by order id or checkout session id, with its order if it has one."""
         if purchase_id.startswith("cs_"):

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from orders.purchases import purchases
 from orders.sandbox.client import SandboxControl
+from tests.orders.reconciliation.test_event_timing import hand_off
+from tests.support.database.threads import at_once
 from tests.support.shops.shop import Shop, new_key
 
 pytestmark = pytest.mark.slow
@@ -33,6 +36,22 @@ class TestAPurchase:
 
         assert (purchase["order"], purchase["status_detail"]) == (None, "refused")
         assert "insufficient funds" in purchase["status_message"]
+
+    def test_is_not_unpaid_if_its_charge_succeeds_during_the_read(
+        self, acme: Shop, stripe: SandboxControl, monkeypatch: pytest.MonkeyPatch
+    ) -> None:
+        checkout, read_states = acme.checkout(), purchases.states_of_checkouts
+        stripe.authenticate(hand_off(acme, checkout).json()["reference"])
+
+        def settle_then_read(checkouts):
+            at_once(lambda: acme.post_events(stripe))
+            return read_states(checkouts)
+
+        monkeypatch.setattr(purchases, "states_of_checkouts", settle_then_read)
+
+        during, after = (acme.get(f"{{m}}/purchases/{checkout}").json() for _ in range(2))
+
+        assert (during["status_detail"], after["status_detail"]) == ("waiting_for_buyer", "to_ship")
 
     def test_shows_a_dispute(self, acme: Shop, stripe: SandboxControl) -> None:
         order = acme.order(acme.bought())
