@@ -96,6 +96,11 @@ class Product(models.Model):
             models.Index(
                 fields=["merchant", "group"], condition=~Q(group=""), name="product_variants"
             ),
+            models.Index(
+                fields=["merchant", "tax_class", "requires_shipping"],
+                condition=Q(is_active=True, taxable=True),
+                name="taxed_products",
+            ),
         ]
 
     def __str__(self) -> str:

@@ -6,29 +6,44 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from django.db.models import QuerySet
 
+from idempotency.statements import fetch_all
 from orders.base.geography.countries import countries
 from orders.models import Merchant, Product, ShippingOption, TaxRate
 from orders.stores.catalogue import regions
-from orders.stores.catalogue.unrated import FOR_SALE, UNRATED
+from orders.stores.catalogue.unrated import IS_UNRATED, UNRATED
 
 RECENT_ORDERS = 200
 MAX_CLASSES = 10
 
+_TAXED = """
+SELECT merchant_id, taxable, tax_class, requires_shipping FROM orders_product
+WHERE merchant_id = %(merchant)s AND is_active AND taxable
+"""
+# Each step skips to the next key of `taxed_products`. DISTINCT would read every product.
+_KINDS = f"""
+WITH RECURSIVE kind AS (
+    ({_TAXED} ORDER BY tax_class, requires_shipping LIMIT 1)
+    UNION ALL SELECT following.* FROM kind, LATERAL (
+        {_TAXED} AND (tax_class, requires_shipping) > (kind.tax_class, kind.requires_shipping)
+        ORDER BY tax_class, requires_shipping LIMIT 1
+    ) AS following
+) SELECT tax_class, requires_shipping, {IS_UNRATED} FROM kind AS orders_product
+"""  # noqa: S608 (constants)
+
 
 def tax_warnings(merchant: Merchant) -> list[str]:
     """Return warnings for the merchant; none if the catalogue sells nothing taxable."""
-    if merchant.store_id:
+    if merchant.store_id or not (kinds := fetch_all(_KINDS, {"merchant": merchant.id})):
         return []
-    classes = _classes(merchant.products.filter(FOR_SALE, taxable=True))
-    unrated = ", ".join(_classes(unrated_products(merchant).filter(is_active=True))[:MAX_CLASSES])
-    if not (classes or unrated):
-        return []
+    classes = sorted({name for name, _, is_unrated in kinds if not is_unrated})
+    unrated = ", ".join(sorted({name for name, _, is_unrated in kinds if is_unrated})[:MAX_CLASSES])
+    has_downloads = not all(requires_shipping for _, requires_shipping, _ in kinds)
     rates = list(merchant.tax_rates.order_by("country", "state"))
     options = list(merchant.shipping_options.order_by("name"))
     unsold = f"Products of these tax classes are not for sale until you add a rate: {unrated}."
     return [
         *([unsold] if unrated else []),
-        *_country_warnings(merchant, options, rates),
+        *_country_warnings(merchant, options, rates, has_downloads=has_downloads),
         *_pickup_warnings(options, rates),
         *_class_warnings(classes, rates),
     ]
@@ -43,19 +58,14 @@ def unrated_products(merchant: Merchant) -> QuerySet[Product]:
     return merchant.products.none() if merchant.store_id else merchant.products.filter(UNRATED)
 
 
-def _classes(products: QuerySet[Product]) -> list[str]:
-    return sorted(products.values_list("tax_class", flat=True).distinct())
-
-
 def _country_warnings(
-    merchant: Merchant, options: Sequence[ShippingOption], rates: Sequence[TaxRate]
+    merchant: Merchant, options: list[ShippingOption], rates: list[TaxRate], *, has_downloads: bool
 ) -> Iterator[str]:
     deliveries = [option.countries for option in options if not option.pickup]
     is_worldwide = not options or not all(deliveries)
     served = {country for option in options for country in option.countries}
     # Neither a download nor a pickup is limited to the countries that get deliveries.
-    downloads = merchant.products.filter(is_active=True, taxable=True, requires_shipping=False)
-    if is_worldwide or len(deliveries) < len(options) or downloads.exists():
+    if is_worldwide or len(deliveries) < len(options) or has_downloads:
         recent = merchant.orders.order_by("-created_at", "-id")[:RECENT_ORDERS]
         rows = recent.values_list("shipping_address__country", "checkout__tax_amount")
         served.update(country for country, tax in rows if country and not tax)

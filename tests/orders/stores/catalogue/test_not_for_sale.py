@@ -9,6 +9,7 @@ from django.core.management import call_command
 from django.urls import reverse
 
 from orders.models import Merchant, Order, Product, ShippingOption, TaxRate
+from orders.stores.catalogue.tax_warnings import tax_warnings
 from orders.stores.registry import storefront_for
 from sarvex.doctor.upgrade import check_upgrade_steps
 from tests.orders.pages.store.rows import BASE, submit
@@ -126,6 +127,21 @@ class TestTaxClassWithoutARate:
         assert "Held: 0 Not for sale" in products
         assert "not for sale until you add a rate: reduced." in manager.see(f"{BASE}/tax-rates")
         assert self.ERROR[1] in link_page(shop)
+
+    def test_warns_once_of_each_class_that_is_active_and_taxable(self, shop):
+        add_rate(shop, "DE", "19")
+        for sku, fields in {
+            "BOOK": {"tax_class": "books"},
+            "EBOOK": {"tax_class": "books", "requires_shipping": False},
+            "CAP": {},
+            "OLD": {"tax_class": "old", "is_active": False},
+            "GIFT": {"tax_class": "gifts", "taxable": False},
+        }.items():
+            Product.objects.create(merchant_id=shop.id, sku=sku, name=sku, unit_amount=1, **fields)
+
+        warnings = tax_warnings(Merchant.objects.get(id=shop.id))
+
+        assert warnings[0].endswith("until you add a rate: books, reduced.")
 
 
 def go_live(shop):
