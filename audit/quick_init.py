@@ -7,18 +7,23 @@ from functools import cache
 from typing import Any, NamedTuple
 
 from django.db import models
-from django.db.models.base import ModelState
+from django.db.models.base import DEFERRED, ModelState
 from django_fsm import ConcurrentTransitionMixin, FSMFieldMixin
 
 
 class QuickInit(models.Model):
-    """Copy the defaults in one step, where Django sets each field. No init signals are sent."""
+    """Copy the values in one step, where Django sets each field. No init signals are sent."""
 
     class Meta:
         abstract = True
 
     def __init__(self, *args: Any, **fields: Any) -> None:
-        constants, factories, relations, names = _defaults(type(self))
+        constants, factories, relations, names, attributes = _defaults(type(self))
+        if len(args) == len(attributes) and not fields:  # a row from the database
+            row = zip(attributes, args, strict=True)
+            loaded = {name: value for name, value in row if value is not DEFERRED}
+            vars(self).update(loaded, _state=ModelState())
+            return
         if args or not fields.keys() <= names:
             super().__init__(*args, **fields)
             return
@@ -51,13 +56,15 @@ class _Defaults(NamedTuple):
     factories: list[tuple[str, Callable[[], Any]]]
     relations: dict[str, str]  # each name and its column's attribute
     names: set[str]
+    attributes: list[str]
 
 
 @cache
 def _defaults(model: type[models.Model]) -> _Defaults:
-    defaults = _Defaults({}, [], {}, set())
+    defaults = _Defaults({}, [], {}, set(), [])
     for field in model._meta.concrete_fields:
         defaults.names.update((field.name, field.attname))
+        defaults.attributes.append(field.attname)
         if field.is_relation:
             defaults.relations[field.name] = field.attname
         if field.has_default() and callable(field.default):

@@ -27,6 +27,20 @@ def test_has_the_same_defaults_and_shares_no_mutable_one(model):
         assert not (isinstance(own, dict | list) and own is vars(other)[name]), name
 
 
+@pytest.mark.parametrize("model", MODELS)
+def test_loads_the_same_values_and_omits_deferred_ones(model):
+    values = [f"value {number}" for number in range(len(model._meta.concrete_fields))]
+    values[-1], usual = models.DEFERRED, object.__new__(model)
+    models.Model.__init__(usual, *values)
+
+    quick = model(*values)
+
+    assert quick.get_deferred_fields() == usual.get_deferred_fields() != set()
+    assert all(
+        vars(quick)[name] == value for name, value in vars(usual).items() if name != "_state"
+    )
+
+
 def test_takes_related_rows_and_rejects_unknown_fields():
     merchant = Merchant(id="acme")
 
