@@ -10,6 +10,7 @@ from collections.abc import Collection, Sequence
 from django.contrib.postgres.expressions import ArraySubquery
 from django.contrib.postgres.fields import ArrayField
 from django.db.models import BooleanField, F, Field, Func, Q, TextField, Value
+from django.db.models.functions import Cast
 
 from orders.models import Merchant
 
@@ -28,7 +29,9 @@ def is_among(field: str, ids: Collection[str]) -> Q:
     """Like `field__in`, with one array parameter: Django is slow with thousands of parameters."""
     if not ids:
         return Q(pk__in=[])
-    return Q(IsAnyOf(F(field), Value(sorted(ids), output_field=ArrayField(TextField()))))
+    # psycopg takes several times as long to write this literal from a list.
+    items = '","'.join([each.replace("\\", r"\\").replace('"', r"\"") for each in sorted(ids)])
+    return Q(IsAnyOf(F(field), Cast(Value(f'{{"{items}"}}'), ArrayField(TextField()))))
 
 
 def owned_by(merchants: Merchants) -> Q:

@@ -12,7 +12,7 @@ from django.db.models.functions import Right
 from orders.base.inline import Inline
 from orders.base.order_numbers import serial_in, toggle_hash_prefix
 from orders.models import Order
-from orders.search.merchant_scope import owned_by, probing
+from orders.search.merchant_scope import is_among, owned_by, probing
 
 ORDER_ID = re.compile(r"[0-9a-f]{24}")
 END_OF_ID = re.compile(r"[0-9a-f]{6,23}")
@@ -27,16 +27,14 @@ def orders_by_name(
     orders that await shipping. The caller must reject a name that matches several orders.
     """
     wanted = {name for name in names if name}
-    rows = Order.objects.filter(owned_by(merchants))
-    rows = rows.select_related("checkout").prefetch_related("merchant")
+    rows = Order.objects.filter(owned_by(merchants)).defer("search").prefetch_related("merchant")
     ids = {name.lower(): name for name in wanted if ORDER_ID.fullmatch(name.lower())}
     matches = {ids[order.id]: [order] for order in rows.filter(pk__in=sorted(ids))}
     numbers = wanted - matches.keys()
     probed = rows.filter(probing(merchants))
     own: dict[str | None, list[Order]] = defaultdict(list)
-    for order in probed.filter(
-        merchant_order_id__in=sorted({*numbers, *map(toggle_hash_prefix, numbers)})
-    ):
+    spellings = {*numbers, *map(toggle_hash_prefix, numbers)}
+    for order in probed.filter(is_among("merchant_order_id", spellings)):
         own[order.merchant_order_id].append(order)
     # An order that has or awaits a store's number does not count by its serial: in the store's
     # exports, that number means another order.
@@ -56,7 +54,7 @@ def orders_by_name(
     return matches
 
 
-def _by_id_suffix(rows: QuerySet[Order], suffixes: Iterable[str]) -> list[tuple[Order, str]]:
+def _by_id_suffix(rows: QuerySet[Order], suffixes: set[str]) -> list[tuple[Order, str]]:
     """Return the orders to ship whose ids have these suffixes, each with its suffix."""
     lengths = sorted({len(suffix) for suffix in suffixes})
     if not lengths:
@@ -72,5 +70,5 @@ def _by_id_suffix(rows: QuerySet[Order], suffixes: Iterable[str]) -> list[tuple[
         (order, order.id[-length:])
         for order in waiting
         for length in lengths
-        if order.id[-length:] in set(suffixes)
+        if order.id[-length:] in suffixes
     ]

@@ -81,6 +81,12 @@ def test_bulk_shipping_takes_only_the_number_that_an_order_shows(acme):
     }
 
 
+def test_bulk_shipping_takes_numbers_with_the_syntax_of_an_array(acme):
+    orders = {number: [bought(acme, number)] for number in ('A","B', "C\\", "{D, E}", "NULL")}
+
+    assert orders_by_name([*orders, "A", "B"], merchants=[acme.id]) == orders
+
+
 @pytest.mark.extended
 def test_every_parcel_is_found_before_and_after_indexing(acme):
     order = Order.objects.get(id=buy_items(acme))
