@@ -7,6 +7,7 @@ built once per combination of rows. All table and column names come from models.
 
 from __future__ import annotations
 
+import json
 import time
 from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime, timedelta
@@ -256,7 +257,7 @@ def _encoder(field: models.Field[Any, Any], kind: type) -> Callable[[Any], str] 
     if isinstance(field, models.JSONField):
         return lambda value: orjson.dumps(value).decode()
     if isinstance(field, models.BinaryField):
-        return lambda value: f"\\x{bytes(value).hex()}"
+        return _input_text
     if isinstance(field, models.DateTimeField):
         return _encode_datetime
     if isinstance(field, models.DurationField):
@@ -264,10 +265,31 @@ def _encoder(field: models.Field[Any, Any], kind: type) -> Callable[[Any], str] 
     return None if kind is str else str
 
 
+def _input_text(value: object) -> str:
+    return f"\\x{value.hex()}" if isinstance(value, bytes | bytearray | memoryview) else str(value)
+
+
 def _encode_datetime(value: datetime) -> str:
     if value.tzinfo is None:
         raise ValueError("datetimes must have a time zone")
     return value.isoformat()
+
+
+def update_rows(model: Model, rows: Sequence[dict[str, Any]]) -> int:
+    """Save rows that have the same columns, among them the primary key; return how many exist.
+
+    This takes one statement. `bulk_update` is slower than a query for each row.
+    """
+    table, key = model._meta.db_table, model._meta.pk.column
+    assignments = ", ".join(f'"{name}" = given."{name}"' for name in rows[0] if name != key)
+    with transaction.get_connection().cursor() as cursor:
+        cursor.execute(
+            f"UPDATE {table} AS stored SET {assignments}"
+            f" FROM json_populate_recordset(NULL::{table}, %s::text::json) AS given"
+            f" WHERE stored.{key} = given.{key}",
+            [json.dumps(rows, default=_input_text)],
+        )
+        return int(cursor.rowcount)
 
 
 def fetch_all(sql: str, parameters: Any) -> list[Any]:

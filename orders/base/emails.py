@@ -62,4 +62,6 @@ def spellings(address: str) -> list[str]:
 
 def is_same_email(email: object, other: str) -> bool:
     """Whether two addresses differ only in case or in the encoding of their domain."""
-    return isinstance(email, str) and spellings(email)[0].lower() == spellings(other)[0].lower()
+    if not isinstance(email, str):
+        return False
+    return email == other or spellings(email)[0].lower() == spellings(other)[0].lower()

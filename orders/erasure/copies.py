@@ -20,6 +20,7 @@ from orders.models import (
     WebhookAttempt,
     WebhookDelivery,
 )
+from orders.search.merchant_scope import is_among
 
 # Far more than the clocks of the web servers and the database can differ.
 CLOCK_MARGIN = timedelta(days=1)
@@ -41,7 +42,7 @@ class Copies:
 
 def lock_copies(purchases: Purchases) -> Copies:
     records = locked(IdempotencyRecord.objects.filter(id__in=_record_ids(purchases)))
-    outbox = OutboxEvent.objects.filter(subject__in=purchases.ids)
+    outbox = OutboxEvent.objects.filter(is_among("subject", purchases.ids))
     if outbox.filter(topic__startswith="sync.", delivered_at=None).exists():
         # The sequencer may be copying a payload that it has read. This lock waits for it.
         stream = MerchantEventStream(merchant_id=purchases.merchant_id)
@@ -49,7 +50,7 @@ def lock_copies(purchases: Purchases) -> Copies:
         locked(MerchantEventStream.objects.filter(merchant=purchases.merchant_id))
     queued = locked(outbox)
     events = [
-        *MerchantEvent.objects.filter(event_id__in=[event.event_id for event in queued]),
+        *MerchantEvent.objects.filter(is_among("event_id", [row.event_id for row in queued])),
         *_events_without_outbox_row(purchases),
     ]
     events = list({event.id: event for event in events}.values())
@@ -88,16 +89,16 @@ def _record_ids(purchases: Purchases) -> list[int]:
     if not purchases.checkouts:
         return []
     records = IdempotencyRecord.objects.filter(merchant=purchases.merchant_id)
-    requests = RefundRequest.objects.filter(order__in=purchases.order_ids)
+    requests = RefundRequest.objects.filter(is_among("order", purchases.order_ids))
     subjects = [*purchases.ids, *requests.values_list("id", flat=True)]
-    keys = dict(records.filter(subject__in=subjects).values_list("id", "key"))
+    keys = dict(records.filter(is_among("subject", subjects)).values_list("id", "key"))
     names = [kind.key_for(key) for key in keys.values() for kind in Rendering]
-    renderings = records.filter(key__in=names)
+    renderings = records.filter(is_among("key", names))
     # A creation has no subject, and `result_id` no index: this reads the merchant's creations.
     first_created_at = min(checkout.created_at for checkout in purchases.checkouts)
     creations = records.filter(
+        is_among("result_id", purchases.checkout_ids),
         subject="",
-        result_id__in=purchases.checkout_ids,
         expires_at__gte=first_created_at - CLOCK_MARGIN,
     )
     return [

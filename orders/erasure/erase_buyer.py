@@ -31,7 +31,7 @@ from orders.erasure.originals import documents_of, erase_originals
 from orders.erasure.purchases import Purchases, lock_purchases
 from orders.erasure.redaction import Redactor, identifying_values
 from orders.erasure.remains import remaining_mentions
-from orders.erasure.search_terms import delete_unused_names, rebuild_search_vectors
+from orders.erasure.search_terms import delete_unused_names
 from orders.erasure.selection import Selection, by_email, by_id, without_email
 from orders.errors import NotFound
 from orders.mails.security_notices import notify_managers
@@ -164,7 +164,6 @@ def _erase(
         yield "saved addresses", erase_addresses(accounts, own)
         for group in groups:
             yield from erase_originals(group.purchases, group.redactor)
-            rebuild_search_vectors(group.purchases)
             yield from erase_copies(group.copies, group.redactor)
             yield from erase_notes(group.purchases, group.redactor, now=now)
         yield from erase_mentions(merchant_id, emails, redactor, now=now)

@@ -31,6 +31,7 @@ from orders.models import (
     Store,
     StoreOrder,
 )
+from orders.search.merchant_scope import is_among
 
 NOT_SENT = "Not sent: the buyer's personal data was erased."
 # The other kinds go to the merchant's users and to staff.
@@ -52,7 +53,7 @@ def erase_notes(
         return rewrite(locked(rows), fields)
 
     checkouts, orders = purchases.checkout_ids, purchases.order_ids
-    of_checkouts, of_orders = Q(checkout__in=checkouts), Q(order__in=orders)
+    of_checkouts, of_orders = is_among("checkout", checkouts), is_among("order", orders)
     mails = locked(Mail.objects.filter(of_checkouts))
     yield "emails", rewrite(mails, lambda mail: _mail(mail, redactor, now=now))
     yield "comments", erase(Comment.objects.filter(of_checkouts), notes="text")
@@ -61,10 +62,10 @@ def erase_notes(
     requests = OrderRequest.objects.filter(of_orders)
     yield "order requests", erase(requests, notes="reason long_reason message")
     yield "offline refunds", erase(OfflineRefund.objects.filter(of_orders), notes="note")
-    repeats = IntendedRepeat.objects.filter(Q(first__in=checkouts) | Q(second__in=checkouts))
-    yield "duplicate decisions", erase(repeats, notes="reason")
+    in_pair = is_among("first", checkouts) | is_among("second", checkouts)
+    yield "duplicate decisions", erase(IntendedRepeat.objects.filter(in_pair), notes="reason")
     findings = Finding.objects.filter(
-        Q(subject__in=purchases.ids)
+        is_among("subject", purchases.ids)
         | Q(evidence__order_ids__has_any_keys=orders)
         | Q(evidence__operation_ids__has_any_keys=purchases.ids)
         | Q(evidence__checkout_session_ids__has_any_keys=checkouts),

@@ -25,6 +25,7 @@ from orders.models import (
     WebhookDelivery,
     WebhookEndpoint,
 )
+from orders.search.merchant_scope import is_among
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,7 +45,7 @@ def unresolved_payments(purchases: Purchases) -> Iterator[Obstacle]:
     """Yield the payments that may still be sent, create an order or need a decision."""
     if Merchant.objects.filter(id=purchases.merchant_id, closed_at__isnull=False).exists():
         yield Obstacle("The merchant's payments are being reconciled after a restore.")
-    late_charges = Operation.late_charges().filter(checkout__in=purchases.checkout_ids)
+    late_charges = Operation.late_charges().filter(is_among("checkout", purchases.checkout_ids))
     unresolved = [*(row for row in purchases.operations if not row.is_final), *late_charges]
     for operation in unresolved:
         state = "was charged without an order" if operation.is_final else f"is {operation.status}"
@@ -55,7 +56,7 @@ def unresolved_payments(purchases: Purchases) -> Iterator[Obstacle]:
             yield Obstacle(f"A payment holds checkout {checkout.id}. Resolve it first.")
     waiting = RefundRequest.objects.filter(status=RefundRequest.Status.WAITING)
     for requests in (waiting, RefundRequest.needing_resend()):
-        for request in requests.filter(order__in=purchases.order_ids):
+        for request in requests.filter(is_among("order", purchases.order_ids)):
             yield Obstacle(f"Refund request {request.id} is open. Approve or reject it first.")
 
 
@@ -66,7 +67,7 @@ def transfers_in_progress(
 
     The rows stay locked, so no other sender can claim them.
     """
-    for row in locked(StoreOrder.objects.filter(order__in=purchases.order_ids)):
+    for row in locked(StoreOrder.objects.filter(is_among("order", purchases.order_ids))):
         if row.lease_until and row.lease_until > now:
             yield Obstacle(f"Order {row.order_id} is being synced. Try again in a minute.")
     for delivery in deliveries:
@@ -88,10 +89,10 @@ def unfinished_orders(purchases: Purchases) -> Iterator[Obstacle]:
         elif order.id in unannounced:
             message = f"Order {order.id} has not reached the merchant's webhook endpoint."
             yield Obstacle(message, can_force=True)
-    unwritten = StoreOrder.objects.filter(order__in=order_ids, stored_id="")
+    unwritten = StoreOrder.objects.filter(is_among("order", order_ids), stored_id="")
     for row in unwritten.filter(state__in=[StoreOrder.State.PENDING, StoreOrder.State.REJECTED]):
         yield Obstacle(f"Order {row.order_id} has not reached the store.", can_force=True)
-    for movement in ExternalMovement.objects.filter(order__in=order_ids):
+    for movement in ExternalMovement.objects.filter(is_among("order", order_ids)):
         if movement.is_undecided:
             yield Obstacle(f"Order {movement.order_id} has an open dispute.", can_force=True)
     # After the erasure nothing links the pair, so its warning and its finding would disappear.
@@ -114,9 +115,10 @@ def _unannounced(merchant_id: str, order_ids: list[str]) -> set[str]:
     endpoints = WebhookEndpoint.objects.filter(is_subscribed, merchant=merchant_id, deleted_at=None)
     if not endpoints.exists():
         return set()
-    events = list(OutboxEvent.objects.filter(subject__in=order_ids, topic=ORDER_CREATED))
+    created = OutboxEvent.objects.filter(is_among("subject", order_ids), topic=ORDER_CREATED)
+    events = list(created.values_list("subject", "event_id", "delivered_at", named=True))
     deliveries = WebhookDelivery.objects.filter(
-        endpoint__in=endpoints, event__event_id__in=[event.event_id for event in events]
+        is_among("event__event_id", [event.event_id for event in events]), endpoint__in=endpoints
     ).exclude(status=WebhookDelivery.Status.DELIVERED)
     undelivered = set(deliveries.values_list("event__event_id", flat=True))
     return {

@@ -5,11 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from django.db.models import Q
-
 from orders.base.emails import is_same_email
 from orders.erasure.purchases import Purchases, locked, rewrite
 from orders.erasure.redaction import Redactor, without_digits
+from orders.erasure.search_terms import terms_builder
 from orders.models import (
     CheckoutSession,
     Operation,
@@ -20,6 +19,7 @@ from orders.models import (
 )
 from orders.models.stock import BUYER_PREFIX, StockHold
 from orders.payments.effects.payment_details import without_payer
+from orders.search.merchant_scope import is_among
 
 ORDER_FIELDS = ("buyer", "shipping_address", "metadata")
 REQUEST_FIELDS = ("shipping_address", "withdrawal")
@@ -34,9 +34,9 @@ def documents_of(purchases: Purchases) -> Iterator[Any]:
         yield [_fields(checkout, CHECKOUT_FIELDS), checkout.client_data]
     yield [_fields(order, ORDER_FIELDS) for order in purchases.orders]
     yield [operation.handler_request for operation in purchases.operations]
-    corrections = ShippingCorrection.objects.filter(order__in=purchases.order_ids)
-    yield list(corrections.values("previous", "corrected"))
-    yield list(OrderRequest.objects.filter(order__in=purchases.order_ids).values(*REQUEST_FIELDS))
+    of_orders = is_among("order", purchases.order_ids)
+    yield list(ShippingCorrection.objects.filter(of_orders).values("previous", "corrected"))
+    yield list(OrderRequest.objects.filter(of_orders).values(*REQUEST_FIELDS))
 
 
 def erase_originals(purchases: Purchases, redactor: Redactor) -> Iterator[tuple[str, int]]:
@@ -44,21 +44,22 @@ def erase_originals(purchases: Purchases, redactor: Redactor) -> Iterator[tuple[
     customers = {id_ for row in purchases.checkouts for id_ in row.provider_customers.values()}
     # First, because an attempt without a buyer of its own has the checkout's.
     operations = rewrite(purchases.operations, lambda row: _operation(row, redactor))
-    yield "checkouts", rewrite(purchases.checkouts, lambda row: _checkout(row, redactor))
+    terms = terms_builder(purchases)
+    yield "checkouts", rewrite(purchases.checkouts, lambda row: _checkout(row, redactor), terms)
     yield "operations", operations
-    yield "orders", rewrite(purchases.orders, lambda row: _order(row, redactor))
-    corrections = locked(ShippingCorrection.objects.filter(order__in=purchases.order_ids))
+    yield "orders", rewrite(purchases.orders, lambda row: _order(row, redactor), terms)
+    corrections = locked(ShippingCorrection.objects.filter(is_among("order", purchases.order_ids)))
     yield "shipping corrections", rewrite(corrections, lambda row: _correction(row, redactor))
-    requests = locked(OrderRequest.objects.filter(order__in=purchases.order_ids))
+    requests = locked(OrderRequest.objects.filter(is_among("order", purchases.order_ids)))
     count = rewrite(requests, lambda row: redactor.document(_fields(row, REQUEST_FIELDS)))
     yield "requested addresses", count
     # Their names contain a hash of the buyer's email.
     holds = StockHold.objects.filter(
-        checkout__in=purchases.checkout_ids, sku__startswith=BUYER_PREFIX
+        is_among("checkout", purchases.checkout_ids), sku__startswith=BUYER_PREFIX
     )
     yield "coupon holds", 0 if redactor.only_email else holds.delete()[0]
     references = {operation.reference for operation in purchases.operations} - {""}
-    condition = Q(payment__in=references) | Q(reference__in=references | customers)
+    condition = is_among("payment", references) | is_among("reference", references | customers)
     events = locked(ProviderEvent.objects.filter(condition, merchant=purchases.merchant_id))
     yield "provider events", rewrite(events, lambda row: _provider_event(row, redactor))
 

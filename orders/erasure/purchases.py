@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-import json
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from itertools import batched
 from typing import Any
 
-from django.db import connection
 from django.db.models import Model, QuerySet
 
 from idempotency.models import IdempotencyRecord
+from idempotency.statements import update_rows
 from orders.models import CheckoutSession, Operation, Order
+from orders.search.merchant_scope import is_among
 
 BATCH_SIZE = 1000  # rows that one statement changes
 
@@ -68,12 +68,12 @@ class Purchases:
 
 def lock_purchases(merchant_id: str, checkout_ids: set[str]) -> Purchases:
     """Lock in the order of `orders.core.locks`: keys, checkouts, operations, orders."""
-    operations = Operation.objects.filter(checkout__in=checkout_ids)
+    operations = Operation.objects.filter(is_among("checkout", checkout_ids))
     keys = IdempotencyRecord.objects.filter(id__in=operations.values("record"))
     locked(keys.only("id"))
-    checkouts = locked(CheckoutSession.objects.filter(id__in=checkout_ids))
+    checkouts = locked(CheckoutSession.objects.filter(is_among("id", checkout_ids)))
     locked_operations = locked(operations)
-    orders = locked(Order.objects.filter(checkout__in=checkout_ids))
+    orders = locked(Order.objects.filter(is_among("checkout", checkout_ids)))
     checkout_of = {checkout.id: checkout for checkout in checkouts}
     for operation in locked_operations:
         operation.checkout = checkout_of[operation.subject_id]
@@ -91,41 +91,29 @@ def locked[Row: Model](rows: QuerySet[Row]) -> list[Row]:
     return list(rows.select_for_update(of=("self",), no_key=True).order_by("pk"))
 
 
-def rewrite[Row: Model](rows: Iterable[Row], fields_for: Callable[[Row], dict[str, Any]]) -> int:
-    """Give each row and its object the fields that differ; return how many rows changed."""
-    changes: dict[tuple[type[Model], tuple[str, ...]], list[Row]] = defaultdict(list)
+def rewrite[Row: Model](
+    rows: Iterable[Row],
+    fields_for: Callable[[Row], dict[str, Any]],
+    terms_for: Callable[[Row], str | None] = lambda _: None,
+) -> int:
+    """Give each row and its object the fields that differ; return how many rows changed.
+
+    `terms_for` gives the changed object's new search terms, which alone do not count as a change.
+    They go into the same statement, because each new row version is added to every index.
+    """
+    changes: dict[tuple[type[Model], tuple[str, ...]], list[dict[str, Any]]] = defaultdict(list)
     for row in rows:
         fields = {
             name: value for name, value in fields_for(row).items() if value != getattr(row, name)
         }
+        vars(row).update(fields)
+        if terms := terms_for(row):
+            fields["search"] = terms
         if fields:
-            vars(row).update(fields)
-            changes[type(row), tuple(fields)].append(row)
-    return sum(
-        _update(batch, names)
-        for (_, names), changed in changes.items()
-        for batch in batched(changed, BATCH_SIZE, strict=False)
-    )
-
-
-def _update(rows: Sequence[Model], names: tuple[str, ...]) -> int:
-    """Save these fields in one statement. `bulk_update` is slower than a query for each row."""
-    meta: Any = rows[0]._meta
-    columns = {meta.get_field(name).column: name for name in names}
-    values = [
-        {meta.pk.column: row.pk} | {column: getattr(row, name) for column, name in columns.items()}
-        for row in rows
-    ]
-    assignments = ", ".join(f'"{column}" = erased."{column}"' for column in columns)
-    with connection.cursor() as cursor:
-        cursor.execute(
-            f"UPDATE {meta.db_table} AS stored SET {assignments}"  # noqa: S608 (the model's names)
-            f" FROM json_populate_recordset(NULL::{meta.db_table}, %s::text::json) AS erased"
-            f" WHERE stored.{meta.pk.column} = erased.{meta.pk.column}",
-            [json.dumps(values, default=_literal)],
-        )
-        return int(cursor.rowcount)
-
-
-def _literal(value: object) -> str:
-    return f"\\x{value.hex()}" if isinstance(value, bytes) else str(value)
+            changes[type(row), tuple(fields)].append(fields | {str(row._meta.pk.column): row.pk})
+    count = 0
+    for (model, names), changed in changes.items():
+        for batch in batched(changed, BATCH_SIZE, strict=False):
+            saved = update_rows(model, batch)
+            count += 0 if names == ("search",) else saved
+    return count

@@ -11,6 +11,7 @@ from idempotency.models import IdempotencyRecord
 from orders.erasure.purchases import Purchases
 from orders.erasure.redaction import Redactor
 from orders.models import Mandate
+from orders.search.merchant_scope import is_among
 
 
 def remaining_mentions(
@@ -18,8 +19,9 @@ def remaining_mentions(
 ) -> Iterator[str]:
     """Yield a sentence for each record that still quotes the buyer, without repeating the value."""
     order_ids = {*purchases.order_ids, *(row.planned_order_id for row in purchases.operations)}
-    entries = MutationAttempt.objects.filter(order_id__in=order_ids).exclude(order_id="")
-    for entry in entries.order_by("id"):
+    entries = MutationAttempt.objects.filter(is_among("order_id", order_ids)).exclude(order_id="")
+    fields = ("mutation_id", "recorded_at", "error_message", "handler_response")
+    for entry in entries.order_by("id").values_list(*fields, named=True):
         if redactor.is_quoted_in([entry.error_message, entry.handler_response]):
             until = entry.recorded_at + settings.SARVEX_AUDIT_RETENTION
             yield f"Audit entry {entry.mutation_id}, until it is pruned after {until:%Y-%m-%d}."

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 
 from idempotency.statements import fetch_all
-from orders.erasure.purchases import Purchases, rewrite
+from orders.erasure.purchases import Purchases
 from orders.models import CheckoutSession, NameWord, Order
 from orders.search.searchable_fields import checkout_search, order_search
 from orders.search_words import names_in
@@ -18,19 +18,18 @@ SELECT word FROM orders_nameword, CAST(quote_literal(word) AS tsquery) AS term W
 """
 
 
-def rebuild_search_vectors(purchases: Purchases) -> None:
-    """Replace the terms with those of the erased rows. Their locks keep indexers away."""
+def terms_builder(purchases: Purchases) -> Callable[[Order | CheckoutSession], str | None]:
+    """Return a function for the terms of an erased row. The row's lock keeps indexers away."""
     of_order, of_checkout = purchases.charges_by("order_id"), purchases.charges_by("checkout_id")
 
-    def order_terms(order: Order) -> dict[str, str]:
-        return {"search": order_search(order, next(reversed(of_order[order.id]), None))}
+    def terms_for(row: Order | CheckoutSession) -> str | None:
+        if isinstance(row, Order):
+            return order_search(row, next(reversed(of_order[row.id]), None))
+        if row.search is None:
+            return None
+        return " ".join(checkout_search(row, charge) for charge in [None, *of_checkout[row.id]])
 
-    def checkout_terms(checkout: CheckoutSession) -> dict[str, str]:
-        attempts = [None, *of_checkout[checkout.id]]
-        return {"search": " ".join(checkout_search(checkout, charge) for charge in attempts)}
-
-    rewrite(purchases.orders, order_terms)
-    rewrite([row for row in purchases.checkouts if row.search is not None], checkout_terms)
+    return terms_for
 
 
 def delete_unused_names(texts: Iterable[str]) -> int:
