@@ -9,10 +9,11 @@ from itertools import batched
 from typing import Any
 
 import orjson
-from django.db import OperationalError, connection, transaction
+from django.db import OperationalError, transaction
 from psycopg.errors import DeadlockDetected, LockNotAvailable, QueryCanceled
 
 from audit.record import record
+from idempotency.statements import fetch_all, update_rows
 from orders.base import storable
 from orders.clock import Stopwatch
 from orders.core import audit_entries
@@ -46,17 +47,12 @@ DEFAULTS = {
 _BUSY = (QueryCanceled, LockNotAvailable, DeadlockDetected)
 _COLUMNS = [f'"{name}"' for name in PRODUCT_FIELDS]
 # One JSON parameter: building the same statement with `bulk_create` takes longer than running it.
-_INSERT = f"""
+_CREATE = f"""
     INSERT INTO orders_product (merchant_id, {", ".join(_COLUMNS)})
     SELECT %s, {", ".join(_COLUMNS)}
     FROM json_populate_recordset(NULL::orders_product, %s::json)
-    ON CONFLICT ON CONSTRAINT one_product_per_sku
+    ON CONFLICT ON CONSTRAINT one_product_per_sku DO NOTHING RETURNING sku
 """  # noqa: S608 (the names are constants)
-_CREATE = f"{_INSERT} DO NOTHING RETURNING sku"
-_REPLACE = f"""{_INSERT} DO UPDATE SET
-    {", ".join(f"{column} = excluded.{column}" for column in _COLUMNS if column != '"sku"')}
-    RETURNING sku
-"""
 
 
 def import_products(
@@ -177,7 +173,8 @@ def outdated_notes(product_import: ProductImport) -> list[str]:
 def outdated_skus(product_import: ProductImport) -> Iterator[str]:
     """Yield the products that have changed since the preview. It needs the import locked."""
     for batch in batched(stored_writes(product_import), BATCH_SIZE, strict=False):
-        stored = by_sku(products_with(product_import.merchant_id, [each["sku"] for each in batch]))
+        products = products_with(product_import.merchant_id, [write["sku"] for write in batch])
+        stored = by_sku(products, ["sku", *_relied_on(batch)])
         yield from (write["sku"] for write in batch if _outdated(write, stored.get(write["sku"])))
 
 
@@ -245,34 +242,41 @@ def _apply_batch(
     """
     merchant_id = product_import.merchant_id
     products = products_with(merchant_id, [write["sku"] for write in batch])
-    stored = by_sku(products.select_for_update(no_key=True).order_by("sku"))
+    names = {"sku", "imported_values", *_relied_on(batch)}.union(*batch)
+    fields = ["id", *(name for name in PRODUCT_FIELDS if name in names)]
+    stored = by_sku(products.select_for_update(no_key=True).order_by("sku"), fields)
     outdated = {write["sku"]: _outdated(write, stored.get(write["sku"])) for write in batch}
     merged = [
         _merged(write, stored[sku], outdated[sku])
         for write in batch
         if (sku := write["sku"]) in stored
     ]
-    updated = _write(_REPLACE, merchant_id, merged)
+    updated = update_rows(Product, merged) if merged else 0
     new = [
         DEFAULTS | write
         for write in batch
         if not (write["sku"] in stored or outdated[write["sku"]])
     ]
-    created = _write(_CREATE, merchant_id, new)
+    created = fetch_all(_CREATE, [merchant_id, orjson.dumps(new).decode()]) if new else []
     facts = {
         "import_id": str(product_import.id),
         "file_name": product_import.file_name,
         "first_sku": batch[0]["sku"],
         "last_sku": batch[-1]["sku"],
         "created": len(created),
-        "updated": len(updated),
+        "updated": updated,
     }
     audit_entry = audit_entries.change_entry
     record(
         [audit_entry("import_products", actor=actor, now=now, facts=facts, merchant_id=merchant_id)]
     )
-    written = created | updated  # another request may have just created a product
+    # Another request may have just created a product.
+    written = stored.keys() | {sku for (sku,) in created}
     return [sku for sku, names in outdated.items() if names or sku not in written]
+
+
+def _relied_on(batch: Iterable[dict[str, Any]]) -> set[str]:
+    return {name for write in batch for name in write["before"] or ()}
 
 
 def _outdated(write: dict[str, Any], stored: dict[str, Any] | None) -> set[str]:
@@ -285,14 +289,5 @@ def _outdated(write: dict[str, Any], stored: dict[str, Any] | None) -> set[str]:
 def _merged(write: dict[str, Any], stored: dict[str, Any], kept: set[str]) -> dict[str, Any]:
     imported = write.get("imported_values", {})
     imported = stored["imported_values"] | {name: imported[name] for name in imported.keys() - kept}
-    return (
-        stored | {name: write[name] for name in write.keys() - kept} | {"imported_values": imported}
-    )
-
-
-def _write(statement: str, merchant_id: str, products: list[dict[str, Any]]) -> set[str]:
-    if not products:
-        return set()
-    with connection.cursor() as cursor:
-        cursor.execute(statement, [merchant_id, orjson.dumps(products).decode()])
-        return {sku for (sku,) in cursor.fetchall()}
+    written = {name: write[name] for name in write.keys() & stored.keys() - kept}
+    return stored | written | {"imported_values": imported}

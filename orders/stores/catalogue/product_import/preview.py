@@ -10,12 +10,12 @@ from functools import partial
 from typing import Any
 from zoneinfo import ZoneInfo
 
-from django.db.models import BooleanField, QuerySet
-from django.db.models.expressions import RawSQL
+from django.db.models import QuerySet
 from django.utils import timezone
 
 from orders.base.spreadsheets.spreadsheet import Problem, UnreadableFile
 from orders.models import Merchant, Product
+from orders.search.merchant_scope import is_among
 from orders.stores.catalogue.imported_values import comparable
 from orders.stores.catalogue.price_changes import NO_SALE
 from orders.stores.catalogue.product_import.changed_here import (
@@ -32,7 +32,7 @@ from orders.stores.catalogue.product_import.questions import Question, Questions
 from orders.stores.catalogue.product_import.row_notes import RowNotes
 from orders.stores.catalogue.product_import.row_values import FIELDS
 from orders.stores.catalogue.product_import.spool import SpooledList
-from orders.stores.catalogue.product_import.stored_products import stored_products
+from orders.stores.catalogue.product_import.stored_products import stored_products, values_of
 from orders.stores.catalogue.product_import.unlisted import resolve_unlisted
 from orders.stores.catalogue.product_import.zero_prices import decide_zero_price
 from orders.stores.catalogue.sales import SALE_FIELDS
@@ -260,13 +260,11 @@ def products_with(merchant_id: str, skus: list[str]) -> QuerySet[Product]:
     """Return the products with these sorted SKUs."""
     # The range keeps the index scan short even while an import makes the statistics stale.
     products = Product.objects.filter(merchant=merchant_id, sku__range=(skus[0], skus[-1]))
-    # One parameter: Django takes longer to build `sku__in` than PostgreSQL to run it.
-    listed = RawSQL("sku = ANY(%s)", [skus], output_field=BooleanField())
-    return products.filter(listed)
+    return products.filter(is_among("sku", skus))
 
 
-def by_sku(products: QuerySet[Product]) -> dict[str, Any]:
-    return {row["sku"]: row for row in products.values(*PRODUCT_FIELDS)}
+def by_sku(products: QuerySet[Product], fields: Sequence[str] = PRODUCT_FIELDS) -> dict[str, Any]:
+    return {row["sku"]: row for row in values_of(products, fields)}
 
 
 def _deactivate(
