@@ -6,7 +6,7 @@ After a full refund, each line's parts add up to what the buyer paid for it.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from operator import attrgetter
 
@@ -33,6 +33,7 @@ class Account:
     `history` also has pending and bounced refunds, in the order in which they were described.
     `shipping_left` splits the last of `left` as `shipping_parts` does.
     `goodwill` was refunded on each line beyond the price of any units, and is not in `left`.
+    The refunds in `unassigned` are not described.
     """
 
     lines: list[Units]
@@ -82,39 +83,36 @@ class Account:
         return self.ordered[index].total // self.lines[index].ordered
 
 
-def account_of(order: Order, refunds: Iterable[SplitRefund] = ()) -> Account:
+def account_of(order: Order, refunds: Sequence[SplitRefund] = ()) -> Account:
     """Return the account. Only `history`, `refunds`, `kept` and `unassigned` need the `refunds`."""
     ordered = paid_amounts(order.checkout).parts
-    entries = [entry for entry in order.item_refunds or () if entry["status"] != BOUNCED]
     shipping, count = shipping_parts(order.checkout), len(ordered) - 1
     detailed = [*ordered[:-1], *shipping] if shipping else ordered
     left = [part.total for part in detailed]
     goodwill = [0] * count
-    for entry in entries:
+    for entry in _entries(order):
         prices = prices_of(entry, count, left[count:])
         left = [amount - price for amount, price in zip(left, prices, strict=True)]
         for index, amount in enumerate(entry.get("split", ())):
-            extra = max(min(amount - prices[index], left[index]), 0)
-            goodwill[index] += extra
-            left[index] -= extra
+            if amount > prices[index] and left[index] > 0:
+                extra = min(amount - prices[index], left[index])
+                goodwill[index] += extra
+                left[index] -= extra
     uncaptured = _uncaptured(order)
     history = [*uncaptured, *refunds]
     history = history and list(_described(order, detailed, history))
     if shipping:
         history = [_with_fees_in_shipping(order, refund) for refund in history]
-    unassigned, refunded = _amount_unassigned(order, entries), history[len(uncaptured) :]
-    online = sorted((refund for refund in refunded if not refund.is_offline), key=BY_TIME)
-    sources = [*history[: len(uncaptured)], *online, *_offline(order)]
     return Account(
         lines=units_of(order),
         ordered=ordered,
         left=[*left[:count], sum(left[count:])],
         goodwill=goodwill,
         shipping_left=left[count:] if shipping else [],
-        amount_unassigned=unassigned,
+        amount_unassigned=amount_unassigned(order),
         uncaptured=history[0] if uncaptured else None,
-        history=refunded,
-        unassigned=_unassigned(sources, entries, unassigned),
+        history=history[len(uncaptured) :],
+        unassigned=unassigned_of(order, refunds),
     )
 
 
@@ -149,28 +147,32 @@ def _offline(order: Order) -> list[SplitRefund]:
     return [SplitRefund(id=OFFLINE, reference=OFFLINE, amount=amount, at=order.updated_at)]
 
 
-def _amount_unassigned(order: Order, entries: list[ItemRefund]) -> int:
+def _entries(order: Order) -> list[ItemRefund]:
+    return [entry for entry in order.item_refunds or () if entry["status"] != BOUNCED]
+
+
+def amount_unassigned(order: Order) -> int:
     """Return 0 after a full refund, which covers every item."""
     kept = order.amount_kept - order.amount_refunded_offline
-    assigned = sum(map(money_of, entries))
+    assigned = sum(map(money_of, _entries(order)))
     return max(order.amount_total - kept - assigned, 0) if kept > 0 else 0
 
 
-def _unassigned(
-    refunds: list[SplitRefund], entries: list[ItemRefund], total: int
-) -> list[SplitRefund]:
-    """Return the refunds that make up `total`, oldest first.
+def unassigned_of(order: Order, refunds: Sequence[SplitRefund]) -> list[SplitRefund]:
+    """Return the refunds that make up the unassigned amount, oldest first.
 
     They can come to more after an over-capture, or a deduction that 0.4.0 did not record.
     """
-    if not total:
+    if not (total := amount_unassigned(order)):
         return []
+    entries = _entries(order)
+    online = sorted((refund for refund in refunds if not refund.is_offline), key=BY_TIME)
     covered: Counter[str] = Counter()
     for entry in entries:
         covered.update(entry.get("covers", {}))
     itemised = {name for entry in entries for name in (entry["id"], entry["refund"]) if name}
     result: list[SplitRefund] = []
-    for refund in reversed(refunds):
+    for refund in reversed([*_uncaptured(order), *online, *_offline(order)]):
         amount = min(refund.amount - covered[refund.reference], total)
         has_items = itemised & {refund.reference, refund.items_id}
         if amount > 0 and (refund.counts or refund.is_pending) and not has_items:

@@ -84,11 +84,13 @@ def units_of(order: Order) -> list[Units]:
             line.bounced += quantity * (status == BOUNCED) - refunded["repeated"]
             line.removed += refunded["unshipped"] * (status != PENDING)
             line.removing += refunded["unshipped"] * (status == PENDING)
+    is_cancelled = order.status == Order.Status.CANCELLED
+    is_paid, is_refunded = is_captured(order), is_refunded_in_full(order)
     for line in lines:
-        if order.status == Order.Status.CANCELLED:
+        if is_cancelled:
             line.released = line.ordered
-        line.paid = (line.ordered - line.released) * is_captured(order)
-        if is_refunded_in_full(order):
+        line.paid = (line.ordered - line.released) * is_paid
+        if is_refunded:
             line.refunded, line.pending, line.bounced = line.paid, 0, 0
     return lines
 

@@ -9,7 +9,7 @@ from dataclasses import replace
 from django.db.models import Q
 from django.db.models.fields.json import KT
 
-from orders.accounting.order_account import Account, account_of
+from orders.accounting.order_account import Account, account_of, amount_unassigned, unassigned_of
 from orders.accounting.split_refunds import RefundLine, SplitRefund, lines_in, offline_id
 from orders.accounting.tax_by_rate import tax_by_rate
 from orders.models import ExternalMovement, OfflineRefund, Operation, Order
@@ -27,7 +27,12 @@ ACCOUNT_FIELDS = (
 
 def read_account(order: Order) -> Account:
     """Only an order with a completed or pending refund costs queries."""
-    return account_of(order, _refunds_of(order, pending=order.amount_refund_pending))
+    return account_of(order, refunds_of(order))
+
+
+def read_unassigned(order: Order) -> list[SplitRefund]:
+    """Return `Account.unassigned`, without the cost of describing every refund."""
+    return unassigned_of(order, refunds_of(order)) if amount_unassigned(order) else []
 
 
 def record_refunds(order: Order, new: SplitRefund | None = None) -> Account:
@@ -35,7 +40,7 @@ def record_refunds(order: Order, new: SplitRefund | None = None) -> Account:
 
     `new` is a refund whose outcome is not saved yet. The order must be locked, and written.
     """
-    refunds = [each for each in _refunds_of(order) if not new or each.id != new.id]
+    refunds = [each for each in refunds_of(order, or_pending=False) if not new or each.id != new.id]
     keep_earlier_refunds(order, refunds)
     return _record(order, [*refunds, new] if new else refunds)
 
@@ -43,7 +48,7 @@ def record_refunds(order: Order, new: SplitRefund | None = None) -> Account:
 def keep_earlier_refunds(order: Order, refunds: list[SplitRefund] | None = None) -> None:
     """Record the refunds of an earlier release, before a change that would move their tax."""
     if order.refund_records is None:
-        _record(order, _refunds_of(order) if refunds is None else refunds)
+        _record(order, refunds_of(order, or_pending=False) if refunds is None else refunds)
 
 
 def recorded_lines(order: Order, refund_id: str) -> tuple[RefundLine, ...]:
@@ -64,9 +69,14 @@ def offline_refund(row: OfflineRefund, position: int) -> SplitRefund:
     )
 
 
-def _refunds_of(order: Order, pending: int = 0) -> list[SplitRefund]:
-    amounts = (order.amount_refunded, order.amount_refunded_offline, pending)
-    return read_refunds([order])[order.id] if any(amounts) else []
+def has_refunds(order: Order, *, or_pending: bool = True) -> bool:
+    pending = or_pending and order.amount_refund_pending
+    return any((order.amount_refunded, order.amount_refunded_offline, pending))
+
+
+def refunds_of(order: Order, *, or_pending: bool = True) -> list[SplitRefund]:
+    """Return `read_refunds` for an order that `has_refunds`, and otherwise make no query."""
+    return read_refunds([order])[order.id] if has_refunds(order, or_pending=or_pending) else []
 
 
 def _record(order: Order, refunds: list[SplitRefund]) -> Account:

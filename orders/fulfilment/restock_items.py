@@ -15,7 +15,8 @@ from idempotency.responses import ActionResponse, Claim
 from idempotency.rows import Rows
 from orders.accounting.line_items import line_name
 from orders.accounting.line_stock import LineStock, first, stock_of
-from orders.accounting.refund_records import read_account
+from orders.accounting.order_account import account_of
+from orders.accounting.refund_records import read_unassigned
 from orders.accounting.shipping_holds import shipping_holds
 from orders.base.order_items import Restock
 from orders.core import audit_entries, mail_events
@@ -105,11 +106,11 @@ def amount_unpaid_for_goods(order: Order) -> int:
         disputes = order.external_movements.filter(status=ExternalMovement.Status.LOST)
         lost = disputes.aggregate(total=Sum("amount", default=0))["total"]
     kept = order.amount_captured - order.amount_refunded - order.amount_refunded_offline - lost
-    account = read_account(order)
+    left = sum(account_of(order).left)
     if kept <= 0:
-        return sum(account.left)
-    refunded = sum(refund.unassigned for refund in account.unassigned if not refund.is_pending)
-    return max(refunded, min(refunded + lost, sum(account.left) - kept))
+        return left
+    refunded = sum(refund.unassigned for refund in read_unassigned(order) if not refund.is_pending)
+    return max(refunded, min(refunded + lost, left - kept))
 
 
 def _record(order: Order, item: Mapping[str, Any]) -> int:
@@ -141,7 +142,7 @@ def _close(order: Order, units: Mapping[int, int], origin: Origin) -> Rows:
     price, covers = total_of(order, choice), Counter[str]()
     if price > amount_unpaid_for_goods(order):
         raise _conflict(order, STILL_PAID)
-    for refund in read_account(order).unassigned:
+    for refund in read_unassigned(order):
         covers[refund.reference] = min(refund.unassigned, price - covers.total())
     refunded_items.without_refund(order, replace(choice, covers=+covers))
     return mail_events.items_removed(order, traceparent=origin.traceparent)

@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 
 from orders.accounting.order_units import parcels_of, units_of
-from orders.accounting.refund_records import read_account
+from orders.accounting.refund_records import read_unassigned
 from orders.accounting.refunds_owed import amounts_owed
 from orders.accounting.split_refunds import UNCAPTURED
 from orders.accounting.store_swaps import swapped_lines
@@ -132,7 +132,7 @@ def _resend(order: Order, earlier: Operation) -> Acceptance:
     held = earlier.handler_request["items"]
     unshipped = quantities_of(held["lines"], "unshipped")
     items = replace(ItemChoice.of(held), unshipped=unshipped)
-    left = {refund.reference: refund.unassigned for refund in read_account(order).unassigned}
+    left = {refund.reference: refund.unassigned for refund in read_unassigned(order)}
     has_deductions = all(left.get(name, 0) >= amount for name, amount in items.covers.items())
     with suppress(OrderStateError):
         if has_deductions and price_of(plan_item_refund(order, items)) >= price_of(held):
@@ -162,7 +162,7 @@ def _less_unassigned(
 ) -> Acceptance:
     """Money that was not captured counts towards unshipped units. The merchant decides the rest."""
     order, remaining = request.order, price
-    unassigned = read_account(order).unassigned
+    unassigned = read_unassigned(order)
     uncharged: dict[str, int] = {}
     doubtful: dict[str, int] = {}
     for refund in unassigned:

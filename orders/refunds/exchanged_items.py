@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from orders.accounting.line_items import line_name
 from orders.accounting.paid_amounts import paid_amounts
-from orders.accounting.refund_records import read_account
+from orders.accounting.refund_records import read_unassigned
 from orders.accounting.split_refunds import UNCAPTURED
 from orders.accounting.store_changes import StoreChanges, on_line, rounding_of
 from orders.accounting.store_lines import is_exchanged, lines_for
@@ -55,7 +55,7 @@ def _has_store_price(order: Order, refunded: RefundedLine) -> bool:
     # The store has spread these refunds over its lines.
     goodwill = sum(
         max(refund.unassigned - changes.paid_by(refund.reference), 0)
-        for refund in read_account(order).unassigned
+        for refund in read_unassigned(order)
         if refund.id != UNCAPTURED
     )
     return any(-rounding <= amount - price <= unpaid + goodwill + rounding for price in prices)

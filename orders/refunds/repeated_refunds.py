@@ -6,7 +6,7 @@ from datetime import timedelta
 
 from django.utils import timezone
 
-from orders.accounting.refund_records import read_account
+from orders.accounting.refund_records import read_account, refunds_of
 from orders.accounting.split_refunds import SplitRefund
 from orders.core.rules.item_rules import ItemChoice
 from orders.models import Operation, Order
@@ -23,11 +23,12 @@ def recent_amounts(
     unsent attempt, the window is counted from the first request.
     """
     since = (earlier.record.first_seen_at if earlier else timezone.now()) - WINDOW
+    lines = [*items.quantities, *items.amounts] if items else []
     return {
         refund.amount
-        for refund in read_account(order).history
+        for refund in (read_account(order).history if lines else refunds_of(order))
         if (refund.is_pending or (refund.counts and refund.at >= since))
-        and not _is_for_other_lines(refund, items)
+        and not _is_for_other_lines(refund, lines)
     }
 
 
@@ -39,6 +40,7 @@ def expected_totals(order: Order) -> dict[str, int]:
     return totals
 
 
-def _is_for_other_lines(refund: SplitRefund, items: ItemChoice | None) -> bool:
-    lines = [*items.quantities, *items.amounts] if items and refund.items_id else []
-    return bool(lines) and not any(refund.parts[index].amount for index in lines)
+def _is_for_other_lines(refund: SplitRefund, lines: list[int]) -> bool:
+    return bool(lines and refund.items_id) and not any(
+        refund.parts[index].amount for index in lines
+    )

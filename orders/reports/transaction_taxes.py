@@ -9,7 +9,7 @@ from typing import NamedTuple
 from django.db.models import Max, QuerySet, Sum
 
 from orders.accounting.order_account import account_of
-from orders.accounting.refund_records import read_refunds
+from orders.accounting.refund_records import has_refunds, read_refunds
 from orders.accounting.split_refunds import SplitRefund
 from orders.base.inline import Inline
 from orders.base.shares import prorate
@@ -42,7 +42,7 @@ def tax_by_transaction(
     """Return each row's tax by its id. A converted sale whose charge was not reported has none."""
     booked = booked_movements([order.id for order in orders.values()])
     converted = _converted_charges(rows, orders)
-    refunds = read_refunds([order for order in orders.values() if _has_refunds(order)])
+    refunds = read_refunds([order for order in orders.values() if has_refunds(order)])
     taxes = {}
     for row in rows:
         order = orders.get((row.merchant_id, row.payment))
@@ -78,10 +78,6 @@ def later_corrections(
                 is_tax_only = each.is_correction and each.tax and not each.amount
                 if is_tax_only and first <= each.booked_on < before and each.type != OFFLINE:
                     yield order, each
-
-
-def _has_refunds(order: Order) -> bool:
-    return any((order.amount_refunded, order.amount_refund_pending, order.amount_refunded_offline))
 
 
 def _match(

@@ -10,7 +10,7 @@ from django.utils import timezone
 
 from idempotency.responses import ActionResponse, Claim
 from orders.accounting.order_account import account_of
-from orders.accounting.refund_records import read_account
+from orders.accounting.refund_records import read_unassigned
 from orders.accounting.split_refunds import OFFLINE
 from orders.base.order_items import ItemRefund
 from orders.core.failed_refunds import max_repaid
@@ -44,7 +44,7 @@ class AssignForm(ItemFields):
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         super().__init__(*args, **kwargs)
         order = self.action.row
-        dates, unassigned = Dates.of(order), read_account(order).unassigned
+        dates, unassigned = Dates.of(order), read_unassigned(order)
         self.fields["refund"].initial = unassigned[-1].reference if unassigned else ""
         self.fields["refund"].widget.choices = [
             (
