@@ -274,6 +274,8 @@ def latest_operations(requests: Iterable[OrderRequest]) -> dict[str, Operation]:
         if request.status == Status.ACCEPTED
         for operation_type in (Operation.Type.REFUND, Operation.Type.VOID)
     }
+    if not by_key:
+        return {}
     order_ids = {request.order_id for request in by_key.values()}
     rows = Operation.objects.filter(order__in=order_ids, idempotency_key__in=list(by_key))
     return {by_key[row.idempotency_key].id: row for row in rows.order_by("id")}

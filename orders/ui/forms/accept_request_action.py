@@ -20,7 +20,7 @@ from orders.core.rules.withdrawal_rules import units_to_send_back
 from orders.currencies import format_amount
 from orders.errors import ServiceError
 from orders.fulfilment.restock_items import IN_STORE, is_in_store, replaced_rows
-from orders.models import Operation, Order, OrderRequest
+from orders.models import Operation, OrderRequest
 from orders.order_requests.accept_request import Decision, accept_request
 from orders.order_requests.acceptance import (
     Acceptance,
@@ -28,7 +28,6 @@ from orders.order_requests.acceptance import (
     acceptance_obstacle,
     plan_acceptance,
 )
-from orders.order_requests.records import request_of
 from orders.refunds.refund_command import REPEATED, REPLACED, replacement_warning
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Button
@@ -128,12 +127,12 @@ class AcceptRequest(RequestAction):
     plan: Acceptance
 
     @classmethod
-    def of(cls, viewer: Viewer, order: Order, request_id: str) -> RequestAction:
-        is_address = request_of(order, request_id).type == OrderRequest.Type.ADDRESS
-        return (AcceptAddress if is_address else cls)(viewer, order, request_id)
+    def of(cls, viewer: Viewer, request: OrderRequest) -> RequestAction:
+        is_address = request.type == OrderRequest.Type.ADDRESS
+        return (AcceptAddress if is_address else cls)(viewer, request)
 
-    def read(self) -> None:
-        super().read()
+    def read(self, request: OrderRequest) -> None:
+        super().read(request)
         self.latest = latest_operations([self.request]).get(self.request.id)
         self.plan = plan_acceptance(self.request, Options(), earlier=self.latest)
 

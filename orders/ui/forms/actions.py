@@ -48,11 +48,11 @@ class Button:
 
     If the label depends on an input, `field` names it and `pattern` has `{}` for its value. A
     script keeps the label current. Without the script, the server asks for confirmation and also
-    shows `explanation`.
+    shows `explanation`. A costly one is a function, which only the template calls.
     """
 
     label: str
-    explanation: str = ""
+    explanation: str | Callable[[], str] = ""
     field: str = ""
     pattern: str = ""
 

@@ -57,8 +57,10 @@ class RecordOfflineRefund(Refund):
         return CHECK_PARCELS if has_shipped_despite_refund(self.row) else ""
 
     def summary_rows(self) -> list[tuple[str, Any]]:
-        owed = [("Owed to the buyer", format_amount(self.owed, self.row.currency))]
-        return super().summary_rows() + owed * bool(self.owed)
+        if not (owed := self.owed):
+            return super().summary_rows()
+        money = format_amount(owed, self.row.currency)
+        return [*super().summary_rows(), ("Owed to the buyer", money)]
 
     def get_effects(self) -> list[str]:
         return [*self.effects, *self._prefill_notices()]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from functools import cached_property, partial
 from typing import Any, ClassVar
 
 from django.utils import timezone
@@ -27,7 +28,7 @@ from orders.models import Order
 from orders.order_requests.acceptance import Options, plan_acceptance
 from orders.payments.effects.refunded_items import replaced_by
 from orders.refunds.assign_amount import remove_free_items
-from orders.refunds.refund_command import RefundCommand, plan_refund
+from orders.refunds.refund_command import RefundCommand, RefundPlan, plan_refund
 from orders.refunds.request_refund import refund_or_request
 from orders.refunds.support_limit import left_within_limit
 from orders.ui.forms.action_forms import ActionForm
@@ -99,8 +100,9 @@ class Refund(OrderAction):
         order = self.row
         if owed := self.owed:
             return self._failed_items(owed) or {"extra": decimal_text(owed, order.currency)}
-        return initial_items(order, items) if (items := self._requested_items()) else {}
+        return initial_items(order, items) if (items := self._requested_items) else {}
 
+    @cached_property
     def _requested_items(self) -> ItemChoice | None:
         requests = filter(is_open, self.row.requests.order_by("id"))
         return next(filter(None, (plan_acceptance(r, Options()).items for r in requests)), None)
@@ -163,7 +165,7 @@ class Refund(OrderAction):
     def _prefill_notices(self) -> Iterator[str]:
         order = self.row
         if not (owed := self.owed):
-            if self._requested_items():
+            if self._requested_items:
                 yield "The buyer's open request is filled in. Clear any item that they keep."
             return
         yield (
@@ -192,9 +194,11 @@ class Refund(OrderAction):
             plan = plan_refund(self.row, command)
         except ServiceError as error:
             return Button(label=CALCULATE, explanation=error.detail)
+        return Button(label=self.label_for(plan.amount), explanation=partial(self._explain, plan))
+
+    def _explain(self, plan: RefundPlan) -> str:
         items = plan.items or replaced_by(plan.amount, self.row)
-        text = " ".join([explain(self.row, plan.amount, items), *plan.warnings.values()])
-        return Button(label=self.label_for(plan.amount), explanation=text)
+        return " ".join([explain(self.row, plan.amount, items), *plan.warnings.values()])
 
     def label_for(self, amount: int) -> str:
         verb = REQUEST_REFUND if amount > self.alone else REFUND
@@ -253,9 +257,7 @@ def _time_limit_notice(order: Order) -> str:
 
 class RefundEverything(Refund):
     slug = "refund-all"
-
-    def _requested_items(self) -> None:
-        return None
+    _requested_items = None
 
     def prefill(self) -> dict[str, Any]:
         order, everything = self.row, ItemChoice()

@@ -15,7 +15,7 @@ from orders.base.geography.addresses import place_of
 from orders.core.messages.wording import address_lines
 from orders.core.request_results import RequestResult
 from orders.core.rules.request_rules import is_open
-from orders.models import Order
+from orders.models import OrderRequest
 from orders.order_requests.accept_request import Decision, accept_request
 from orders.order_requests.acceptance import (
     Options,
@@ -45,24 +45,22 @@ class RequestAction(OrderAction):
 
     permission = "orders.refund_order"
 
-    def __init__(self, viewer: Viewer, row: Order, request_id: str) -> None:
-        super().__init__(viewer, row)
-        self.request_id = request_id
-        self.read()
+    def __init__(self, viewer: Viewer, request: OrderRequest) -> None:
+        super().__init__(viewer, request.order)
+        self.read(request)
 
     @classmethod
-    def of(cls, viewer: Viewer, order: Order, request_id: str) -> RequestAction:
+    def of(cls, viewer: Viewer, request: OrderRequest) -> RequestAction:
         """Return the action for the request's type."""
-        return cls(viewer, order, request_id)
+        return cls(viewer, request)
 
-    def read(self) -> None:
-        self.request = request_of(self.row, self.request_id)
-        self.result = RequestResult(self.request)
+    def read(self, request: OrderRequest) -> None:
+        self.request, self.result = request, RequestResult(request)
 
     def reload(self) -> None:
         """Read the state after an attempt, for the message or the next form."""
         self.row = self.viewer.order(self.row.id)
-        self.read()
+        self.read(request_of(self.row, self.request.id))
 
     @property
     def url(self) -> str:
@@ -190,4 +188,6 @@ class RequestView:
     def __call__(
         self, request: HttpRequest, viewer: Viewer, order_id: str, request_id: str
     ) -> HttpResponse:
-        return serve(request, self.action.of(viewer, viewer.order(order_id), request_id))
+        return serve(
+            request, self.action.of(viewer, request_of(viewer.order(order_id), request_id))
+        )

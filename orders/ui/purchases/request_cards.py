@@ -57,7 +57,7 @@ def _card(viewer: Viewer, result: RequestResult) -> RequestCard:
     if action is None or action.status != "failed":
         note = f"{result.shortfall_message} {result.payment_message}".strip()
         return RequestCard(result=result, title=title, note=note)
-    order, accept = request.order, AcceptRequest(viewer, request.order, request.id)
+    order, accept = request.order, AcceptRequest(viewer, request)
     violations = accept.get_violations()
     is_owed = order.payment_status == Order.Payment.AUTHORIZED or amounts_owed([order.id])[order.id]
     return RequestCard(
@@ -85,8 +85,8 @@ def _pending_title(result: RequestResult) -> str:
 
 def _pending(viewer: Viewer, result: RequestResult) -> RequestCard:
     request = result.request
-    accept = AcceptRequest.of(viewer, request.order, request.id)
-    decline = DeclineRequest(viewer, request.order, request.id)
+    accept = AcceptRequest.of(viewer, request)
+    decline = DeclineRequest(viewer, request)
     notes, links = accept.get_violations(), []
     needs_items = CAPTURE_REMAINDER in notes or (
         CAPTURE_SHIPPED in notes and units_to_cancel(request.order)
@@ -100,7 +100,7 @@ def _pending(viewer: Viewer, result: RequestResult) -> RequestCard:
         links.append(ActionLink(label=label, url=url, is_main=True))
     elif not accept.has_permission():
         notes.append(f"{'Finance' if viewer.is_staff else 'A manager'} can accept it.")
-    if (approve := ApproveReturn(viewer, request.order, request.id)).is_offered():
+    if (approve := ApproveReturn(viewer, request)).is_offered():
         if links and not needs_items:
             notes.append("“Accept” refunds now, without waiting for the items.")
         links.append(ActionLink(label="Approve, refund on arrival", url=approve.url))
