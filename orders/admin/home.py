@@ -116,8 +116,11 @@ def _rows(request: HttpRequest, items: list[AttentionItem], *, now: datetime) ->
                 shown += 1
         if str(shown) != item.count:
             rows[item.label] = {"item": item}
-    checkouts = viewer.checkouts().filter(id__in=rows).select_related("merchant")
-    purchases = {purchase.checkout.id: purchase for purchase in purchases_of(checkouts)}
+    purchases = {
+        each.key: each.purchase for item in items for each in item.problems if each.purchase
+    }
+    checkouts = viewer.checkouts().filter(id__in=rows.keys() - purchases).select_related("merchant")
+    purchases |= {purchase.checkout.id: purchase for purchase in purchases_of(checkouts)}
     for key, row in rows.items():
         if "problems" in row:
             problem, purchase = row["problems"][0], purchases.get(key)
@@ -145,14 +148,14 @@ def attention_items(merchant_id: str = "", *, now: datetime) -> list[AttentionIt
     anomalies = {
         kind: AttentionItem(
             KIND_LABELS[kind],
-            f"more than {MAX_ANOMALIES}" if count > MAX_ANOMALIES else str(count),
+            f"more than {MAX_ANOMALIES}" if len(rows) > MAX_ANOMALIES else str(len(rows)),
             "",
             f"{reverse('admin:anomalies')}?{urlencode({'kind': kind})}",
             "",
             RUNBOOK_SECTIONS[kind].url,
-            anomaly_problems(kind, merchant_id, now=now),
+            anomaly_problems(kind, rows),
         )
-        for kind, count in attention.anomalies.items()
+        for kind, rows in attention.anomalies.items()
     }
     candidates = [
         make_item(

@@ -9,7 +9,6 @@ from django.db.models import QuerySet
 
 from orders.admin.anomalies import KIND_LABELS
 from orders.anomalies import anomaly_kinds as kinds
-from orders.anomalies.anomalies import anomalies
 from orders.core.messages.wording import operation_name
 from orders.core.pending import IS_UNKNOWN
 from orders.core.purchase_status.labels import NO_RESPONSE_NEEDED
@@ -40,6 +39,7 @@ class Problem(NamedTuple):
     title: str
     at: datetime | None = None
     detail: str = ""
+    purchase: Purchase | None = None  # if it is already loaded
 
     @property
     def key(self) -> str:
@@ -48,10 +48,10 @@ class Problem(NamedTuple):
         return self.checkout_id or f"{prefix}{self.subject}"
 
 
-def anomaly_problems(kind: str, merchant_id: str, *, now: datetime) -> list[Problem]:
+def anomaly_problems(kind: str, newest_first: list[kinds.Anomaly]) -> list[Problem]:
     """Return the newest anomalies of a kind. Of two duplicates, the later one has the problem."""
     problems = []
-    for row in anomalies(merchant_id or None, now=now, kinds=(kind,), limit=PER_LIST):
+    for row in newest_first[:PER_LIST]:
         ids = [] if kind in MERCHANT_WIDE else row.checkout_ids or row.order_ids
         checkout_id, title = checkout_id_of(ids[-1]) if ids else None, KIND_LABELS[kind]
         problems.append(
@@ -104,7 +104,9 @@ def queue_problems(queue: WorkQueue, merchant_id: str) -> tuple[Count, list[Prob
 
 def _queue_problem(queue: WorkQueue, purchase: Purchase) -> Problem:
     checkout, order, state = purchase.checkout, purchase.order, purchase.state
-    problem = Problem(queue.name, purchase.id, checkout.merchant_id, checkout.id, state.label)
+    problem = Problem(
+        queue.name, purchase.id, checkout.merchant_id, checkout.id, state.label, purchase=purchase
+    )
     if queue.name == "follow_ups":
         return problem._replace(title="Follow-up due")
     if queue.name == "requests" and order:

@@ -135,7 +135,9 @@ class Page:
 
     def of(self, rows: QuerySet[Row], *, kind: str, time: str, key: str = "pk") -> list[Row]:
         """Return one kind's rows for this page, newest first; `key` holds the anomaly's subject."""
-        return list(self.query(rows, kind=kind, time=time, key=key))
+        query = self.query(rows, kind=kind, time=time, key=key)
+        # Most kinds have no rows, and a query for whole rows takes longer to compile.
+        return list(query) if query.values_list("pk") else []
 
     def query(self, rows: QuerySet[Row], *, kind: str, time: str, key: str) -> QuerySet[Row]:
         """Return the query that `of` runs."""

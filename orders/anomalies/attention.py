@@ -11,11 +11,11 @@ from django.db.models.functions import Now
 
 from idempotency.models import OutboxEvent
 from orders.anomalies.anomalies import anomalies
-from orders.anomalies.anomaly_kinds import KINDS
+from orders.anomalies.anomaly_kinds import KINDS, RECONCILIATION_KINDS, Anomaly
 from orders.base.inline import Inline, page_query_plan
 from orders.core.pending import IS_UNKNOWN
 from orders.handlers.registry import for_configured_handler
-from orders.models import AnomalyRun, Operation, ProviderComparison
+from orders.models import AnomalyRun, Finding, Operation, ProviderComparison
 from orders.models.operations import SUBJECTS
 
 # Workers pick up due jobs within seconds, so a longer wait means that none is available.
@@ -43,7 +43,7 @@ EMPTY = Queue(count=0, oldest_at=None)
 class Attention:
     """Counts of the items that are stalled or need manual action.
 
-    `anomalies` has a count for each kind, capped at 101. `unreconciled` counts overdue
+    `anomalies` has the newest of each kind, up to 101. `unreconciled` counts overdue
     reconciliations: those merchants may have undetected discrepancies.
     """
 
@@ -52,7 +52,7 @@ class Attention:
     dead_lettered: Queue
     overdue: Queue
     unreconciled: Queue
-    anomalies: dict[str, int]
+    anomalies: dict[str, list[Anomaly]]
     misconfigured: Queue = EMPTY
 
 
@@ -75,7 +75,7 @@ def needs_attention(merchant_id: str | None = None, *, now: datetime) -> Attenti
         dead_lettered=queue_of(events.filter(parked_at__isnull=False), "parked_at"),
         overdue=waiting,
         unreconciled=queue_of(overdue_reconciliations(merchant_id, now=now), "compared_until"),
-        anomalies=count_anomalies(merchant_id, now=now),
+        anomalies=_anomalies_by_kind(merchant_id, now=now),
         misconfigured=queue_of(operations & misconfigured_operations(), "settled_at"),
     )
 
@@ -114,10 +114,13 @@ def queue_of(rows: QuerySet[Any], column: str) -> Queue:
         return Queue(**rows.aggregate(count=Count("pk"), oldest_at=Min(column)))
 
 
-def count_anomalies(merchant_id: str | None, *, now: datetime) -> dict[str, int]:
-    """Count the anomalies of each kind, up to 101. Kinds with none are omitted."""
-    counts = {
-        kind: len(anomalies(merchant_id, now=now, kinds=(kind,), limit=MAX_ANOMALIES + 1))
+def _anomalies_by_kind(merchant_id: str | None, *, now: datetime) -> dict[str, list[Anomaly]]:
+    """Kinds with no anomaly are omitted. One query rules out those that only findings report."""
+    findings = Finding.still_open().filter(kind__in=RECONCILIATION_KINDS).order_by()
+    absent = set(RECONCILIATION_KINDS) - set(findings.values_list("kind", flat=True).distinct())
+    found = {
+        kind: anomalies(merchant_id, now=now, kinds=(kind,), limit=MAX_ANOMALIES + 1)
         for kind in KINDS
+        if kind not in absent
     }
-    return {kind: count for kind, count in counts.items() if count}
+    return {kind: rows for kind, rows in found.items() if rows}

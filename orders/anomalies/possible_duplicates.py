@@ -45,8 +45,8 @@ def similar_unsettled_charges(order: Order) -> list[Operation]:
         charges.filter(status=Inline(Operation.Status.INDETERMINATE)),
         charges.exclude(contradicted_by=Inline("")) & Operation.late_charges(),
     )
-    by_id = {charge.id: charge for rows in unsettled for charge in rows}
-    if not by_id:
+    ids = {charge_id for rows in unsettled for charge_id in rows.values_list("id", flat=True)}
+    if not ids:
         return []
     requested = NullIf(KeyTransform("buyer", "handler_request"), _json({}))
     identity = Identity.of(
@@ -56,7 +56,7 @@ def similar_unsettled_charges(order: Order) -> list[Operation]:
     )
     similar = Operation.objects.filter(
         _has_buyer_of(order, identity),
-        id__in=by_id,
+        id__in=ids,
         checkout__line_items__contains=order.line_items,
         checkout__line_items__contained_by=order.line_items,
     ).order_by("id")

@@ -62,7 +62,8 @@ class TestAnUnsyncedOrder:
         assert anomaly["checkout_session_ids"] == [acme.order(order_id)["checkout_session_id"]]
         assert anomaly["detail"].startswith(message)
         assert anomaly["detail"].endswith(" Why.")
-        assert needs_attention(acme.id, now=timezone.now()).anomalies == {kind: 1}
+        found = needs_attention(acme.id, now=timezone.now()).anomalies
+        assert {name: len(rows) for name, rows in found.items()} == {kind: 1}
         assert anomalies(rival) == []
 
         watch_anomalies()

@@ -286,5 +286,6 @@ class TestAttention:
 
         attention = needs_attention(acme.id, now=timezone.now())
 
-        assert attention.anomalies == {"likely_duplicate": 2, "indeterminate_for_long": 1}
+        counts = {kind: len(rows) for kind, rows in attention.anomalies.items()}
+        assert counts == {"likely_duplicate": 2, "indeterminate_for_long": 1}
         assert CheckoutSession.objects.filter(id=unknown.checkout_id).exists()
