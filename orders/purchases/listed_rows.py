@@ -12,10 +12,13 @@ ListedModel = type[Order | Operation | CheckoutSession]
 _DEFERRED = ("search",)
 
 
-def load_purchase_rows(model: ListedModel, ids: list[str]) -> list[Any]:
-    """Return orders or charges with their checkout and merchant, or checkouts, in any order."""
+def load_purchase_rows(model: ListedModel, ids: list[str], *, by: str = "") -> list[Any]:
+    """Return orders or charges with their checkout and merchant, or checkouts, in any order.
+
+    `by` names an indexed column that holds the `ids`, if it is not the primary key.
+    """
     rows, merchants = [], {}
-    for values in map(iter, fetch(_statement(model), [ids])):
+    for values in map(iter, fetch(_statement(model, by), [ids])):
         row: Any = next_object(model, values, defer=_DEFERRED)
         if model is not CheckoutSession:
             row.checkout = next_object(CheckoutSession, values, defer=_DEFERRED)
@@ -27,7 +30,7 @@ def load_purchase_rows(model: ListedModel, ids: list[str]) -> list[Any]:
 
 
 @cache
-def _statement(model: ListedModel) -> str:
+def _statement(model: ListedModel, by: str) -> str:
     columns, joins = column_list(model, "listed", defer=_DEFERRED), ""
     if model is not CheckoutSession:
         columns += f", {column_list(CheckoutSession, 'checkout', defer=_DEFERRED)}"
@@ -38,5 +41,5 @@ def _statement(model: ListedModel) -> str:
         )
     return (
         f"SELECT {columns} FROM {model._meta.db_table} listed {joins}"  # noqa: S608 (no input)
-        f" WHERE listed.{model._meta.pk.column} = ANY(%s)"
+        f" WHERE listed.{by or model._meta.pk.column} = ANY(%s)"
     )

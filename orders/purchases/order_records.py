@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterable
 from datetime import datetime, timedelta
 from typing import Any
+
+from django.db.models import QuerySet
 
 from audit.models import MutationAttempt
 from audit.queries import entries_for_checkout, entries_for_keys, entries_for_order
@@ -88,16 +89,10 @@ def shown_evidence(event: ProviderEvent) -> dict[str, Any]:
     return {name: value for name, value in event.evidence.items() if not name.endswith("customer")}
 
 
-def webhooks_of(events: Iterable[OutboxEvent]) -> defaultdict[str, list[WebhookDelivery]]:
-    """Return the deliveries of events to the merchant's endpoints, by the event's id."""
-    by_event: defaultdict[str, list[WebhookDelivery]] = defaultdict(list)
-    deliveries = WebhookDelivery.objects.filter(
-        event__event_id__in=[event.event_id for event in events], order_id=""
-    )
-    deliveries = deliveries.select_related("endpoint", "event").defer("event__body")
-    for delivery in deliveries.prefetch_related("log"):
-        by_event[delivery.event.event_id].append(delivery)
-    return by_event
+def webhooks_of(events: Iterable[OutboxEvent]) -> QuerySet[WebhookDelivery]:
+    """Return the deliveries of events to the merchant's endpoints."""
+    ids = [event.event_id for event in events]
+    return WebhookDelivery.objects.filter(event__event_id__in=ids, order_id="")
 
 
 def outbox_events(orders: Iterable[Order], operations: Iterable[Operation]) -> list[OutboxEvent]:

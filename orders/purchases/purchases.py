@@ -14,6 +14,7 @@ from orders.core.api_objects.checkout_documents import PurchaseDocument
 from orders.core.api_objects.order_documents import order_document
 from orders.core.purchase_status.states import UTC, PurchaseState
 from orders.models import CheckoutSession, Operation, Order
+from orders.purchases.listed_rows import load_purchase_rows
 from orders.purchases.purchase_facts import full_state_of, states_of_checkouts, states_of_orders
 
 
@@ -67,6 +68,14 @@ def purchases_of(checkouts: Iterable[CheckoutSession], *, zone: ZoneInfo = UTC) 
     ]
 
 
+def full_purchase_of(checkout: CheckoutSession, *, zone: ZoneInfo) -> Purchase:
+    """Return one purchase, with its order's `full_state_of`."""
+    if (order := _orders_of([checkout]).get(checkout.id)) is None:
+        return purchases_of([checkout], zone=zone)[0]
+    state = full_state_of(order, zone=zone)
+    return Purchase(checkout=checkout, order=order, state=state, buyer=order.buyer)
+
+
 def _orders_of(checkouts: Sequence[CheckoutSession]) -> dict[str, Order]:
     """Return each checkout's newest order, preferring orders that are not cancelled.
 
@@ -74,8 +83,7 @@ def _orders_of(checkouts: Sequence[CheckoutSession]) -> dict[str, Order]:
     """
     completing = CheckoutSession.Status.COMPLETING
     ids = [checkout.id for checkout in checkouts if checkout.status != completing]
-    rows = Order.objects.filter(checkout__in=ids)
-    rows = rows.select_related("merchant", "checkout")
+    rows = load_purchase_rows(Order, ids, by="checkout_id") if ids else []
     newest_last = sorted(
         rows, key=lambda row: (row.status != Order.Status.CANCELLED, row.created_at, row.id)
     )
@@ -101,8 +109,8 @@ def checkout_id_of(purchase_id: str) -> str | None:
     """
     if purchase_id.startswith("cs_"):
         return purchase_id
-    if order := Order.objects.filter(id=purchase_id).only("checkout_id").first():
-        return order.checkout_id
+    for checkout_id in Order.objects.filter(id=purchase_id).values_list("checkout_id", flat=True):
+        return checkout_id
     entries = entries_for_order(purchase_id, limit=1)
     return next((entry.checkout_session_id for entry in entries if entry.checkout_session_id), None)
 

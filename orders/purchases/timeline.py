@@ -5,9 +5,11 @@ Entries are only ever added. Anything that can still change belongs in an entry'
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
+from operator import attrgetter
 from typing import Any
 
 from audit.models import MutationAttempt
@@ -72,8 +74,8 @@ def purchase_timeline(checkout: CheckoutSession) -> list[HistoryEntry]:
     It covers requests, provider calls and responses, provider events, status changes and outgoing
     notifications.
     """
-    orders = list(checkout.orders.order_by("created_at", "id"))
-    operations = list(Operation.objects.filter(checkout_id=checkout.id).order_by("id"))
+    orders = sorted(checkout.orders.all(), key=attrgetter("created_at", "id"))
+    operations = sorted(checkout.operations.all(), key=attrgetter("id"))
     subjects = [checkout.id, *(order.id for order in orders)]
     records = IdempotencyRecord.objects.filter(merchant=checkout.merchant_id, subject__in=subjects)
     first = list(records.defer("answer_body", "answer_headers").order_by("id")[:MAX_ROWS])
@@ -324,11 +326,13 @@ def _outbox_events(
     orders: Sequence[Order], operations: Sequence[Operation]
 ) -> Iterator[HistoryEntry]:
     events = outbox_events(orders, operations)
-    deliveries = webhooks_of(events)
+    statuses: defaultdict[str, list[str]] = defaultdict(list)
+    for event_id, status in webhooks_of(events).values_list("event__event_id", "status"):
+        statuses[event_id].append(status)
     for event in events:
         if event.topic not in FOR_MERCHANTS:
             continue  # an internal event
-        webhooks = deliveries[event.event_id]
+        webhooks = statuses[event.event_id]
         yield HistoryEntry(
             at=event.created_at,
             kind=EVENT_OUT,

@@ -6,8 +6,9 @@ A verdict states only what the records prove. An unknown outcome is never report
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from operator import attrgetter
 
-from django.db.models import Q, QuerySet
+from django.db.models import Q, QuerySet, Subquery
 
 from orders.anomalies.double_charge_rules import (
     IN_PROGRESS,
@@ -185,7 +186,6 @@ def _relevant_operations(rows: QuerySet[Operation]) -> list[Operation]:
 
     There is no limit, so failed attempts cannot crowd out a payment.
     """
-    rows = rows.select_related("checkout", "order")
     moved_no_money = (
         Q(
             status__in=(Operation.Status.FAILED, Operation.Status.CANCELLED),
@@ -194,8 +194,9 @@ def _relevant_operations(rows: QuerySet[Operation]) -> list[Operation]:
         )
         & ~IS_UNCONFIRMED
     )
-    by_id = {row.id: row for row in [*rows.exclude(moved_no_money), *rows.order_by("-id")[:1]]}
-    return [by_id[operation_id] for operation_id in sorted(by_id)]
+    is_latest = Q(id=Subquery(rows.order_by("-id").values("id")[:1]))
+    relevant = rows.filter(~moved_no_money | is_latest).select_related("checkout", "order")
+    return sorted(relevant, key=attrgetter("id"))
 
 
 def _newest(rows: QuerySet[Operation]) -> list[Operation]:

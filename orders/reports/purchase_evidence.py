@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from datetime import datetime
 from typing import Any
@@ -155,7 +156,10 @@ def _provider_event(event: ProviderEvent) -> dict[str, Any]:
 
 def _events(events: Sequence[OutboxEvent]) -> list[dict[str, Any]]:
     """Return the purchase's events, each with its webhook deliveries and their attempts."""
-    deliveries = webhooks_of(events)
+    deliveries: defaultdict[str, list[WebhookDelivery]] = defaultdict(list)
+    rows = webhooks_of(events).select_related("endpoint", "event").defer("event__body")
+    for delivery in rows.prefetch_related("log"):
+        deliveries[delivery.event.event_id].append(delivery)
     return [
         {
             "event_id": event.event_id,

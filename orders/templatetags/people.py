@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from datetime import datetime
 from decimal import Decimal
 from functools import lru_cache
+from html import escape
 
 from django import template
 from django.conf import settings
@@ -41,6 +43,13 @@ register.filter("store_label", store_label)
 register.filter("without_link_secret", without_link_secret)
 register.simple_tag(links.url_of, name="url_of")
 register.simple_tag(parcel_rows)
+
+
+@register.filter
+def facts(rows: Iterable[tuple[str, str]]) -> SafeString:
+    """Return the items of a `<dl>`. For thousands of rows, a template's loop is too slow."""
+    items = (f"<dt>{escape(name)}</dt><dd>{escape(value)}</dd>" for name, value in rows)
+    return SafeString("".join(items))
 
 
 @register.simple_tag

@@ -112,7 +112,7 @@ def delivery(event: OutboxEvent) -> str:
     return "Queued for delivery."
 
 
-def webhooks(deliveries: Sequence[WebhookDelivery]) -> str:
+def webhooks(statuses: Sequence[str]) -> str:
     """Describe how many of a merchant's endpoints have received an event."""
-    delivered = sum(webhook.status == WebhookDelivery.Status.DELIVERED for webhook in deliveries)
-    return f"Delivered to {delivered} of {len(deliveries)} webhook endpoints."
+    delivered = statuses.count(WebhookDelivery.Status.DELIVERED)
+    return f"Delivered to {delivered} of {len(statuses)} webhook endpoints."

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 from orders.errors import first_or_404
+from orders.models import CheckoutSession
 from orders.purchases.purchases import Purchase, checkout_id_of, purchases_of
 from orders.ui.viewer import Viewer
 
 
-def get_purchase(viewer: Viewer, purchase_id: str) -> Purchase:
-    """Return one purchase that the viewer may see. Raises `NotFound`."""
+def get_checkout(viewer: Viewer, purchase_id: str) -> CheckoutSession:
+    """Return the checkout of a purchase that the viewer may see. Raises `NotFound`."""
     rows = viewer.checkouts().select_related("merchant")
-    checkout = first_or_404(rows.filter(id=checkout_id_of(purchase_id)), "No such purchase.")
-    [purchase] = purchases_of([checkout], zone=viewer.clock.zone)
-    return purchase
+    return first_or_404(rows.filter(id=checkout_id_of(purchase_id)), "No such purchase.")
+
+
+def get_purchase(viewer: Viewer, purchase_id: str) -> Purchase:
+    return purchases_of([get_checkout(viewer, purchase_id)], zone=viewer.clock.zone)[0]
 
 
 def title_of(purchase: Purchase) -> str:

@@ -7,7 +7,7 @@ from operator import attrgetter
 from typing import Any
 from urllib.parse import quote
 
-from django.db.models import Q
+from django.db.models import Q, prefetch_related_objects
 from django.http import HttpRequest, HttpResponse
 from django.urls import reverse
 from django.views.decorators.http import require_safe
@@ -26,8 +26,7 @@ from orders.currencies import format_amount
 from orders.errors import NotFound
 from orders.models import CheckoutSession, Mandate, Order, OrphanCharge, RefundRequest
 from orders.purchases.charged_twice import DoubleChargeResult, was_charged_twice
-from orders.purchases.purchase_facts import full_state_of
-from orders.purchases.purchases import Purchase, purchases_of
+from orders.purchases.purchases import Purchase, full_purchase_of, purchases_of
 from orders.ui.forms.available_actions import ActionLink, actions_for
 from orders.ui.forms.offline_refund_action import RecordOfflineRefund, WaiveRefund
 from orders.ui.forms.refund_action import Refund
@@ -41,7 +40,7 @@ from orders.ui.purchases.goods import goods_context
 from orders.ui.purchases.held_payments import resolve_links
 from orders.ui.purchases.link_card import link_card
 from orders.ui.purchases.purchase_history import Entry, history_of
-from orders.ui.purchases.purchase_named import get_purchase, title_of
+from orders.ui.purchases.purchase_named import get_checkout, title_of
 from orders.ui.purchases.repeats import duplicate_context
 from orders.ui.purchases.request_cards import request_cards
 from orders.ui.purchases.restore_page import recovery_note
@@ -68,14 +67,14 @@ MAX_OTHER_PURCHASES = 4  # purchases of the same buyer; the customer's page has 
 def purchase(request: HttpRequest, viewer: Viewer, purchase_id: str) -> HttpResponse:
     """Show a purchase, by the id of its checkout or of its order."""
     try:
-        found = get_purchase(viewer, purchase_id)
+        found = full_purchase_of(get_checkout(viewer, purchase_id), zone=viewer.clock.zone)
     except NotFound:
         if payments := lost_payments(viewer, purchase_id):
             return lost_purchase(request, viewer, payments)
         raise
-    if found.order is not None:
-        found = replace(found, state=full_state_of(found.order, zone=viewer.clock.zone))
     checkout, order = found.checkout, found.order
+    # The orders come last, in case a charge has just created one.
+    prefetch_related_objects([checkout], "operations", "orders")
     charge_check = was_charged_twice(found)
     is_paid_twice = found.state.code == StatusFlag.CHARGED_TWICE
     history = history_of(checkout, viewer)
@@ -291,12 +290,12 @@ def _platform_request(purchase: Purchase, newest_first: list[Entry]) -> Entry | 
 def _identifiers(purchase: Purchase, request: Entry | None) -> list[tuple[str, str]]:
     """Return the purchase's identifiers as (label, value)."""
     checkout, order = purchase.checkout, purchase.order
-    earlier = checkout.orders.exclude(id=order.id).order_by("created_at") if order else []
+    earlier = sorted(checkout.orders.all(), key=attrgetter("created_at")) if order else []
     sent_key = request.sent_key if request else ""
     names = [
         ("Order number", purchase.number),
         ("Order ID", order.id if order else ""),
-        *(("Earlier order", other.id) for other in earlier),
+        *(("Earlier order", other.id) for other in earlier if other != order),
         ("Checkout ID", checkout.id),
         ("Idempotency key", (sent_key or order.idempotency_key) if order else ""),
     ]
@@ -305,8 +304,8 @@ def _identifiers(purchase: Purchase, request: Entry | None) -> list[tuple[str, s
 
 def _mandates(checkout: CheckoutSession) -> list[Mandate]:
     """Return the mandates of the purchase's payment attempts."""
-    attempts = checkout.operations.filter(mandate__isnull=False)
-    return list(Mandate.objects.filter(id__in=attempts.values("mandate")).order_by("id"))
+    ids = {attempt.mandate_id for attempt in checkout.operations.all() if attempt.mandate_id}
+    return list(Mandate.objects.filter(id__in=ids).order_by("id"))
 
 
 def _other_purchases(

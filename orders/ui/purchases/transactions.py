@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from datetime import datetime
 from itertools import chain
+from operator import attrgetter
 from typing import Any, NamedTuple
 
 from django.urls import reverse
@@ -127,8 +128,8 @@ class Transaction:
 def transactions_of(checkout: CheckoutSession, order: Order | None) -> list[Transaction]:
     """Return a purchase's transactions, newest first."""
     # A join would read the order, which grows with its refunds, again for each of them.
-    operations = list(checkout.operations.order_by("id"))
-    orders = checkout.orders.in_bulk()  # afterwards, in case a charge has just created one
+    operations = sorted(checkout.operations.all(), key=attrgetter("id"))
+    orders = {row.id: row for row in checkout.orders.all()}  # last: a charge may have created one
     external = ExternalMovement.objects.filter(order__in=orders)
     lost = OrphanCharge.without_order().filter(
         merchant=checkout.merchant_id, checkout_session_id=checkout.id
