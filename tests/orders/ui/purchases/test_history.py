@@ -7,7 +7,7 @@ from django.utils import timezone
 
 from orders.clock import database_now
 from orders.mails.write import ACTOR as MAILER
-from orders.models import Mail
+from orders.models import Mail, ProviderEvent
 from orders.payments.look_up import look_up
 from tests.orders.admin.test_manual_resolution import EVIDENCE, fail_look_ups, resolve_path
 from tests.support.shops.shop import addressed, new_key
@@ -107,3 +107,23 @@ def test_only_emails_that_were_sent_automatically_are_folded(acme):
         ["Receipt to di may have been sent"],
     ]
     assert "Receipt sent to ann" in member_of(acme, "viewer").see(f"/orders/{checkout}")
+
+
+def test_details_for_staff_escape_names_and_values_of_every_type(acme):
+    order = acme.order(acme.bought())
+    ProviderEvent.objects.create(
+        merchant_id=acme.id,
+        handler="stripe",
+        event_id=new_key("evt"),
+        type="charge.updated",
+        payment=order["payment"]["reference"],
+        evidence={"<b>": "\"A\" & 'B'", "count": 7, "list": ["<i>", 2.5], "in": {"<u>": False}},
+        received_at=timezone.now(),
+    )
+
+    page = staff_of("support").see(f"/admin/purchases/{order['order_id']}/")
+
+    assert "<dt>&lt;b&gt;</dt><dd>&quot;A&quot; &amp; &#x27;B&#x27;</dd>" in page
+    assert "<dt>count</dt><dd>7</dd>" in page
+    assert "<dt>list</dt><dd>&lt;i&gt;, 2.5</dd>" in page
+    assert "<dt>in &lt;u&gt;</dt><dd>False</dd>" in page
