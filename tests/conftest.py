@@ -30,7 +30,6 @@ from orders.handlers.transport import clock_at
 from orders.sandbox.client import SandboxControl
 from orders.sandbox.woocommerce_client import ShopControl
 from orders.ui.sign_in.hashing import QueuedPasswordHasher
-from sarvex.database.pool import Pool
 from tests.support.database.cleaning import Snapshot
 from tests.support.database.databases import own_database
 from tests.support.database.threads import connections_kept
@@ -116,20 +115,6 @@ def middleware_loaded_once() -> Iterator[None]:
 
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(ClientHandler, "load_middleware", load)
-        yield
-
-
-@pytest.fixture(scope="session", autouse=True)
-def warm_connections():
-    """Reuse the latest connection, whose statements are prepared. psycopg cycles through all."""
-    take = Pool._get_ready_connection
-
-    def take_latest(pool, timeout):
-        pool._pool.rotate()
-        return take(pool, timeout)
-
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(Pool, "_get_ready_connection", take_latest)
         yield
 
 

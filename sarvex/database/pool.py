@@ -61,6 +61,15 @@ class Pool(ConnectionPool[Connection]):
         if self.get_stats()["requests_waiting"]:
             self.check()
 
+    def _get_ready_connection(self, timeout: float | None) -> Connection | None:
+        """Take the latest connection. psycopg cycles through all of them, and has no option.
+
+        Autovacuum discards the plans of a busy shop every minute. Each connection that is then
+        used must plan all statements again.
+        """
+        self._pool.rotate()
+        return super()._get_ready_connection(timeout)
+
     def _take(self, timeout: float) -> Connection:
         """Wait for a connection. An outage limits the waiters, to leave a thread for `/readyz`."""
         is_stalled = self._is_stalled and not self.get_stats()["pool_available"]
