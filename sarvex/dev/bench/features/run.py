@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 import django
 import psycopg
 
+from sarvex.config.garbage_collection import raise_gc_threshold
 from sarvex.dev.bench.budget import MAIL
 from sarvex.dev.bench.features.report import Comparison, Reading
 from sarvex.dev.bench.features.rows import MERCHANT, Row, all_rows
@@ -92,6 +93,7 @@ def _start(stack: Stack, volume: Volume) -> None:
     with (stack.logs / "features.log").open("a") as log:
         for stream in (1, 2):
             os.dup2(log.fileno(), stream)
+    raise_gc_threshold()  # as the servers do
     django.setup()
     from sarvex.dev.bench.features.measure import Bench  # imports models
 
