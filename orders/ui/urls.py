@@ -25,9 +25,10 @@ from orders.ui.purchases import download_view, purchase_list, saved_views, ship_
 from orders.ui.purchases.comments import comments, followed_up
 from orders.ui.purchases.customer_page import customer
 from orders.ui.purchases.documents import packing_slip, packing_slips, print_receipt
-from orders.ui.purchases.erase_action import EraseCustomer, find_checkout
+from orders.ui.purchases.erase_action import EraseCustomer
 from orders.ui.purchases.goods import item_picture
 from orders.ui.purchases.held_payments import find_operation
+from orders.ui.purchases.purchase_named import get_checkout
 from orders.ui.purchases.purchase_page import purchase
 from orders.ui.purchases.repeats import confirm
 from orders.ui.purchases.restore_page import restore_page
@@ -94,7 +95,7 @@ SHARED: list[tuple[str, str, SharedView[...]]] = [
     (
         "<purchase-id:purchase_id>/erase-customer",
         "erase-customer",
-        ActionView(EraseCustomer, find_checkout, writes_on_get=True),  # a dry run, rolled back
+        ActionView(EraseCustomer, get_checkout, writes_on_get=True),  # a dry run, rolled back
     ),
     (f"{PURCHASE}/picture", "item-picture", writes_on_get(item_picture)),  # it asks the store
     (f"{PURCHASE}/comments", "comments", comments),

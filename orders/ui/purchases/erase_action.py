@@ -18,12 +18,11 @@ from orders.clock import Stopwatch, database_now
 from orders.erasure.erase_buyer import CacheUnavailable, Erasure, ErasureRejected, erase_buyer
 from orders.erasure.redaction import identifying_values
 from orders.erasure.selection import Selection
-from orders.errors import Invalid, first_or_404
+from orders.errors import Invalid
 from orders.models import CheckoutSession
-from orders.purchases.purchases import Purchase, checkout_id_of, purchases_of
+from orders.purchases.purchases import Purchase, purchases_of
 from orders.ui.forms.action_forms import ActionForm
 from orders.ui.forms.actions import Action
-from orders.ui.viewer import Viewer
 
 # For each statement, and for the stages together. Both fit into a request's deadline.
 TIMEOUT = timedelta(seconds=10)
@@ -52,11 +51,6 @@ class EraseForm(ActionForm):
     email = forms.CharField(widget=forms.HiddenInput)
     # The template renders a checkbox, whose value is the ids of the obstacles that it shows.
     waived = forms.CharField(required=False)
-
-
-def find_checkout(viewer: Viewer, purchase_id: str) -> CheckoutSession:
-    rows = viewer.checkouts().filter(id=checkout_id_of(purchase_id))
-    return first_or_404(rows, "No such purchase.")
 
 
 def customer_of(purchase: Purchase) -> str:
