@@ -116,7 +116,7 @@ def _unannounced(merchant_id: str, order_ids: list[str]) -> set[str]:
     if not endpoints.exists():
         return set()
     created = OutboxEvent.objects.filter(is_among("subject", order_ids), topic=ORDER_CREATED)
-    events = list(created.values_list("subject", "event_id", "delivered_at", named=True))
+    events = list(created.only("subject", "event_id", "delivered_at"))
     deliveries = WebhookDelivery.objects.filter(
         is_among("event__event_id", [event.event_id for event in events]), endpoint__in=endpoints
     ).exclude(status=WebhookDelivery.Status.DELIVERED)
