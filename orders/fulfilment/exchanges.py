@@ -20,7 +20,13 @@ from orders.errors import Invalid
 from orders.fulfilment.restock_items import is_in_store
 from orders.models import Order, Product, StockHold
 from orders.payments.effects import stock
-from orders.stores.catalogue.sales import current_price, current_price_sql
+from orders.stores.catalogue.sales import SALE_FIELDS, current_price, current_price_sql
+
+# A long order can have thousands of alternatives.
+OFFERED_FIELDS = (
+    *("sku", "shop_sku", "name", "options", "group", "stock"),
+    *("unit_amount", "taxable", "tax_class", *SALE_FIELDS),
+)
 
 
 def alternatives(order: Order, among: Q, *, now: datetime) -> dict[int, list[Product]]:
@@ -42,7 +48,7 @@ def alternatives(order: Order, among: Q, *, now: datetime) -> dict[int, list[Pro
         is_active=True, price__in={key[0] for keys in prices.values() for key in keys}
     )
     by_price = defaultdict(list)
-    for each in candidates.filter(among):
+    for each in candidates.filter(among).only(*OFFERED_FIELDS):
         by_price[current_price(each, now), each.taxable, each.tax_class].append(each)
     return {
         index: sorted(chain(*(by_price[key] for key in keys)), key=attrgetter("sku"))
