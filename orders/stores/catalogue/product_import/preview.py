@@ -32,7 +32,7 @@ from orders.stores.catalogue.product_import.questions import Question, Questions
 from orders.stores.catalogue.product_import.row_notes import RowNotes
 from orders.stores.catalogue.product_import.row_values import FIELDS
 from orders.stores.catalogue.product_import.spool import SpooledList
-from orders.stores.catalogue.product_import.stored_products import stored_products, values_of
+from orders.stores.catalogue.product_import.stored_products import stored_products
 from orders.stores.catalogue.product_import.unlisted import resolve_unlisted
 from orders.stores.catalogue.product_import.zero_prices import decide_zero_price
 from orders.stores.catalogue.sales import SALE_FIELDS
@@ -264,7 +264,7 @@ def products_with(merchant_id: str, skus: list[str]) -> QuerySet[Product]:
 
 
 def by_sku(products: QuerySet[Product], fields: Sequence[str] = PRODUCT_FIELDS) -> dict[str, Any]:
-    return {row["sku"]: row for row in values_of(products, fields)}
+    return {row["sku"]: row for row in products.values(*fields)}
 
 
 def _deactivate(
